@@ -25,8 +25,8 @@ const (
 )
 
 // Outage configures what a consumer does while every message fails. It still tries new messages, but keeps retries back
-// for a while, and tries them one at a time. A message's last attempt waits longest. One Ack ends the outage; a Reject
-// does not.
+// for a while, and tries them one at a time. A message's last attempt waits longest. An Ack releases the earlier
+// retries and three last attempts. Steady Acks end the outage; a Reject does not.
 type Outage struct {
 	// Disabled keeps every retry on its schedule. Health still reports that nothing succeeds.
 	Disabled bool
@@ -100,8 +100,8 @@ type Config struct {
 	MaxHeld int
 
 	// Prefetch is how many unacknowledged messages the broker delivers to this process, including those that are being
-	// handled or are waiting. If the connection is lost, all of them are redelivered, which uses one retry of each on a
-	// quorum queue. A higher value is faster and a lower one is safer.
+	// handled or are waiting. A crash redelivers all of them, which uses one retry of each on a quorum queue. So does a
+	// lost connection, if they go to another instance. A higher value is faster and a lower one is safer.
 	//
 	// It must be at least Workers + MaxHeld, so that waiting messages cannot starve the workers, and at most 65535.
 	// Under the strategy broker_delayed it is always Workers, because a lost connection also delays every prefetched

@@ -61,9 +61,9 @@
 // # When everything fails
 //
 // If 64 messages in a row return Retry with an error and none succeeds, the consumer assumes that a dependency, such as
-// a database, is down. It still tries new messages, but keeps each retry back until a message succeeds: for up to a
-// minute, and a last attempt for up to an hour. Most outages thus dead-letter nothing. [Health] and the log report an
-// outage, and [Outage] tunes this.
+// a database, is down. It still tries new messages, but keeps each retry back for up to a minute, until a message
+// succeeds. A last attempt waits for steady successes, for up to an hour. Most outages thus dead-letter nothing.
+// [Health] and the log report an outage, and [Outage] tunes this.
 //
 // # Order
 //

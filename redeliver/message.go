@@ -52,11 +52,11 @@ type Message struct {
 
 	// RetryCount is how many times the message was retried, from 0 to max_retries.
 	//
-	// For retries in place on a quorum queue, the broker counts every redelivery, including one after a lost
-	// connection. On a classic queue this process counts, and restarts from 0 if the broker redelivers the message.
-	// With hold queues, a header carries the count. On Amazon SQS it is the number of earlier receives, plus the
-	// retries in this process on a FIFO queue. On NATS it is the number of earlier deliveries. On Redis it is the same,
-	// without deferrals and shutdowns. On Kafka it counts only retries, and survives a restart.
+	// For retries in place on a quorum queue, the broker counts every redelivery. On a classic queue this process
+	// counts, and another process starts from 0. With hold queues, a header carries the count. On Amazon SQS it is the
+	// number of earlier receives, plus the retries in this process on a FIFO queue. On NATS it is the number of earlier
+	// deliveries. On Redis it is the same, without deferrals and shutdowns. On Kafka it counts only retries, and survives
+	// a restart. A process subtracts the deliveries that its own lost connections have caused.
 	// On a sequenced quorum queue, a handover to another consumer can raise it, but not to max_retries unless the
 	// delivery limit is near.
 	RetryCount int

@@ -63,8 +63,8 @@ func Retry(err error) Outcome { return Outcome{kind: OutcomeRetry, err: err} }
 // delay.
 //
 // The message is not redelivered before the delay has passed, unless it must be requeued. That happens if the consumer
-// shuts down or loses its connection during a wait in place, or if publishing the message to a hold queue keeps failing
-// until shortly before the consumer timeout.
+// shuts down during a wait in place, if a lost connection moves the message to another instance, or if publishing the
+// message to a hold queue keeps failing until shortly before the consumer timeout.
 //
 // With hold queues the delay is rounded up to the next hold queue's delay, and a delay longer than all of them takes
 // several hops. A delay beyond the broker's longest one is shortened to that: 366 days with hold queues or on RabbitMQ,

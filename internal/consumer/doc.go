@@ -41,8 +41,9 @@
 // with the publisher while its copy is unconfirmed. Only the goroutine that takes it from there settles it. An acked
 // task is used again for another delivery, so only its owner may keep a reference to it.
 //
-// When a session ends, the broker redelivers its messages. Its tasks are removed from the intake, and its handlers are
-// cancelled. A settlement can reach only the session that its delivery came from.
+// When a session ends, the broker redelivers its messages. Its tasks are removed from the intake, which keeps their
+// counts and due times, and its handlers are cancelled. A settlement can reach only the session that its delivery came
+// from.
 //
 // Amazon SQS, NATS and Redis can also take back a single message. Their sessions are a [Leaser], and the owner of such
 // a task drops it. Kafka takes back whole partitions, and does not count deliveries. Its sessions are also a

@@ -12,6 +12,8 @@ func (q *fifo) len() int { return len(q.tasks) - q.head }
 
 func (q *fifo) first() *task { return q.tasks[q.head] }
 
+func (q *fifo) all() []*task { return q.tasks[q.head:] }
+
 func (q *fifo) push(t *task) {
 	if q.head > len(q.tasks)/2 && q.head > 64 { // compacting costs at most one move for each pop
 		q.tasks, q.head = slices.Delete(q.tasks, 0, q.head), 0

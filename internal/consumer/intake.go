@@ -13,16 +13,21 @@ import (
 // has no lock, clock or goroutine, and [scheduler] drives it.
 //
 //	intake.go               the tasks, and their order
+//	intake_inherited.go     reading past the retries that another instance has requeued
 //	intake_window.go        how many deliveries the consumer wants
 //	intake_shed.go          retries that wait without their messages
 //	intake_return.go        when those retries go back to the broker
+//	intake_slack.go         room for many more waiting messages in one resize
 //	intake_boost.go         a larger window while workers wait for a distant broker
 //	intake_outage.go        slowing down retries while nothing succeeds
+//	intake_successes.go     telling steady successes from stray acks
 //	intake_last_attempt.go  the longer wait of a last attempt in an outage
 //	intake_suspects.go      isolating messages that may have crashed a process
 //	intake_handover.go      finishing the messages of a sequenced topic that are near the delivery limit
 //	intake_health.go        why messages do not flow
-//	intake_history.go       what this process knows about messages that it has requeued or lost
+//	intake_history.go       what this process knows about messages that it has tried
+//	intake_absences.go      the counts and due times that outlast a lost connection
+//	intake_shutdown.go      the tasks that still run in a shutdown
 type intake struct {
 	policy *Policy
 	// workers and prefetch come from the configuration.
@@ -43,14 +48,19 @@ type intake struct {
 	// lanes has the messages that wait behind others of their key. It is nil unless the topic is sequenced.
 	lanes *lanes
 
-	// A waiting task (a delivery) is in one of these fields, or in suspects.waiting if it may have crashed a process.
-	// The field ready holds the tasks that wait only for a worker. The field postponed holds retries during an outage,
-	// when no handler call succeeds, so that new messages overtake them. The field held holds the tasks that wait for a
-	// delay, and shed holds the retries that wait without their messages.
-	ready     fifo
+	// A waiting task (a delivery) is in one of the next five fields, or in suspects.waiting if it may have crashed a
+	// process.
+	//
+	// ready tasks wait only for a worker.
+	ready fifo
+	// inherited tasks wait for a worker too, but let ready tasks overtake them.
+	inherited inheritedTasks
+	// postponed retries wait for the end of an outage.
 	postponed heldTasks
-	held      heldTasks
-	shed      shedRetries
+	// held tasks wait for a delay.
+	held heldTasks
+	// shed retries wait for any of these without their messages.
+	shed shedRetries
 	// running has each worker's task, or nil. busy counts them.
 	running []*task
 	busy    int
@@ -64,6 +74,8 @@ type intake struct {
 	outage    outage
 	suspects  suspects
 	history   history
+	absences  absences
+	wave      wave
 	rateLimit pacer
 	buffer    prefetchBuffer
 	boost     boost
@@ -118,8 +130,10 @@ func (in *intake) add(t *task, now time.Time) {
 			// retries. Stop suspecting the messages whose counts retries can explain.
 			in.releaseRetriedSuspects(now)
 		}
-	case in.outage.active && !in.runsInOutage(t):
+	case in.waitsForOutage(t):
 		in.addInOutage(t, now)
+	case t.isInherited && in.mayReadPast(t):
+		in.addInherited(t)
 	default:
 		in.ready.push(t)
 	}
@@ -154,70 +168,87 @@ func (in *intake) postponementEnd(t *task) time.Time {
 
 // startsImmediately reports whether tasks start in order, as soon as a worker is free, so that no start needs a timer.
 func (in *intake) startsImmediately() bool {
-	return !in.outage.active && !in.stopping && in.rateLimit.rate == 0 && in.suspects.len() == 0
+	isPostponing := in.outage.state == inOutage || in.postponed.len() > 0
+	return !isPostponing && !in.stopping && in.rateLimit.rate == 0 && in.suspects.len() == 0
 }
 
-// source is where the next task comes from.
-type source uint8
+// turn says why a task gets a worker.
+type turn uint8
 
 const (
-	fromNone source = iota
-	fromReady
-	fromPostponed
-	fromSuspects
+	turnNone turn = iota
+	turnReady
+	turnInherited
+	turnSuspect
+	// turnProbe: a postponed retry tests whether an outage has ended.
+	turnProbe
+	// turnFreeProbe: a postponed last attempt tests that, and keeps waiting if it fails.
+	turnFreeProbe
 )
 
-// planNext returns where the next task comes from, and its earliest start. A zero time is at once.
-func (in *intake) planNext() (from source, at time.Time) {
-	if in.paused || in.busy+in.held.blocking >= in.workers {
-		return fromNone, at
+func (k turn) isProbe() bool { return k == turnProbe || k == turnFreeProbe }
+
+// planNext returns whose turn is next, and its earliest start. A zero time is at once.
+func (in *intake) planNext() (next turn, at time.Time) {
+	switch {
+	case in.paused || in.busy+in.held.blocking >= in.workers:
+		return turnNone, at
+	case in.isInheritedTurn():
+		next = turnInherited
+	case in.ready.len() > 0:
+		next = turnReady
+	case in.postponed.len() > 0:
+		next = turnProbe
+		at = in.nextProbe()
 	}
-	if in.ready.len() > 0 {
-		from = fromReady
-	} else if in.postponed.len() > 0 {
-		from, at = fromPostponed, in.postponed.nextDue()
-		if probeAt, canProbe := in.nextProbe(); canProbe && probeAt.Before(at) {
-			at = probeAt
-		}
-	}
+
 	// Pick a suspect if it is due, or if no other task can start sooner. But while the prefetch is lowered to 1 to
 	// isolate a suspect, run the other tasks first: no more of them arrive, and a crash would raise their delivery
 	// counts.
 	if s := &in.suspects; len(s.waiting) > 0 && s.running == nil && !s.isYielding() {
 		isDue := !s.startAt.After(in.lastProgress) && (!in.isResizable || !s.wantsSingleDelivery())
-		if from == fromNone || isDue || s.startAt.Before(at) {
-			from, at = fromSuspects, s.startAt
+		if next == turnNone || isDue || s.startAt.Before(at) {
+			next = turnSuspect
+			at = s.startAt
 		}
 	}
-	return from, later(at, in.rateLimit.next)
+	return next, later(at, in.rateLimit.next)
 }
 
 // start returns the task for a free worker, or nil.
 func (in *intake) start(worker int, now time.Time) *task {
-	from, at := in.planNext()
+	next, at := in.planNext()
 	var t *task
-	isFreeProbe := false
 	switch {
 	case in.stopping:
 		t = in.popForShutdown(now)
-	case from == fromNone || at.After(now):
-	case from == fromReady:
+		next = turnReady
+	case next == turnNone || at.After(now):
+	case next == turnReady:
 		t = in.ready.pop()
-	case from == fromPostponed:
-		t, isFreeProbe = in.popPostponed(now)
+	case next == turnInherited:
+		t = in.inherited.pop()
+		in.inherited.running++
+	case next == turnProbe:
+		t, next = in.popPostponed(now)
+		in.outage.startProbe(now, in.handlerTime)
 	default:
 		t = in.suspects.start()
 	}
 	if t == nil {
 		return nil
 	}
-	t.lastWait.isFreeProbe = isFreeProbe
-	t.isProbe = in.outage.active && from == fromPostponed
-	if t.isProbe {
-		in.outage.startProbe(now, in.handlerTime)
-	}
+
+	t.turn = next
+	t.startedAt = now
+	t.isInherited = false
+	t.isResumed = false
+
+	in.inherited.hadLastTurn = next == turnInherited
 	in.rateLimit.take(now)
-	in.running[worker], in.busy, t.startedAt, in.lastProgress = t, in.busy+1, now, now
+	in.running[worker] = t
+	in.busy++
+	in.lastProgress = now
 	return t
 }
 
@@ -226,10 +257,12 @@ func (in *intake) finish(worker int, o *redeliver.Outcome, now time.Time) {
 	in.updateSample(now)
 	t := in.running[worker]
 	in.running[worker], in.busy, in.lastProgress = nil, in.busy-1, now
-	if t == in.suspects.running {
+	switch {
+	case t == in.suspects.running:
 		in.suspects.endTurn(now)
-	}
-	if t.isProbe {
+	case t.turn == turnInherited:
+		in.inherited.running--
+	case t.turn.isProbe():
 		in.outage.finishProbe()
 	}
 	if o == nil {
@@ -242,92 +275,56 @@ func (in *intake) finish(worker int, o *redeliver.Outcome, now time.Time) {
 		in.boost.sample = newSample(now) // the ordinary buffer still grows, and may do
 	}
 
-	var firstFailed time.Time
+	var firstFailedAt time.Time
 	if o.Kind() != redeliver.OutcomeAck {
-		r := in.history.findOrCreate(t.key())
-		if !t.wasAttempted {
-			r.firstFailedAt, t.wasAttempted = now, true
-		}
-		if !t.lastWait.isFreeProbe {
-			r.lastWaitSince = time.Time{} // a replay of the message waits anew
-		}
-		firstFailed = r.firstFailedAt
+		firstFailedAt = in.recordAttempt(t, now)
 	}
 	if o.Kind() == redeliver.OutcomeRetry {
 		in.releaseRetriedSuspects(now)
 	}
-	// If this outcome ends an outage, release the postponed retries. If it begins an outage, postpone the ready
-	// retries.
-	switch wasInOutage := in.outage.active; {
-	case in.policy.NeverGivesUp, in.stopping:
-	case in.outage.observe(t, *o, firstFailed, now) == wasInOutage:
-	case wasInOutage:
-		in.shed.endPostponements(now)
-		for in.postponed.len() > 0 {
-			in.add(in.postponed.pop().task, now)
-		}
-	default:
-		for _, t := range in.ready.take(func(t *task) bool { return !in.runsInOutage(t) }) {
+	if in.policy.NeverGivesUp || in.stopping {
+		return
+	}
+
+	before := in.outage.state
+	in.outage.observe(t, *o, firstFailedAt, now)
+	if in.outage.state != before {
+		in.followOutage(now)
+	}
+}
+
+// followOutage postpones or releases the waiting tasks after the outage's state has changed.
+func (in *intake) followOutage(now time.Time) {
+	if in.outage.state == inOutage {
+		for _, t := range slices.Concat(in.ready.take(in.waitsForOutage), in.inherited.take(in.waitsForOutage)) {
 			in.postpone(t)
 		}
+		return
+	}
+
+	in.shed.endPostponements(now)
+	released := in.postponed.take(func(t *task) bool { return !in.waitsForOutage(t) })
+	slices.SortStableFunc(released, func(a, b *heldTask) int { return a.due.Compare(b.due) })
+	for _, x := range released {
+		in.add(x.task, now)
 	}
 }
 
-// runsInOutage reports whether a task may run during an outage: it is a first attempt, and not the last. A redelivery
-// with a retry count of 1 that this process has not tried also qualifies, because its first delivery may have been lost
-// before any handler saw it. So does a retry that an operator has asked for.
-func (in *intake) runsInOutage(t *task) bool {
-	if t.failure != nil && t.failure.isExpedited {
-		return true
-	}
-	retries, maxRetries := t.retries(), in.policy.MaxRetries
-	return retries == 0 && maxRetries > 0 || retries == 1 && maxRetries > 2 && t.Message.Redelivered && !t.wasAttempted
-}
-
-// stop begins a shutdown. Tasks that would lose a retry by a requeue are still handled, if they can end in time.
-func (in *intake) stop(now time.Time, finishIn, cancelIn time.Duration) {
-	in.stopping, in.stoppedAt, in.finishBy, in.cancelAt = true, now, now.Add(finishIn), now.Add(cancelIn)
-	if in.hasBoostLeft() {
-		in.finishBy = in.cancelAt
-	}
-
-	for _, t := range slices.Concat(in.postponed.tasks(), in.suspects.waiting) {
-		in.ready.push(t)
-	}
-	in.postponed, in.suspects.waiting, in.outage.active = heldTasks{}, nil, false
-}
-
-// runsInShutdown reports whether a shutdown handles a task instead of requeuing it.
-func (in *intake) runsInShutdown(t *task, now time.Time) bool {
-	if t.wasDeclined {
+// waitsForOutage reports whether the outage's state postpones a task.
+func (in *intake) waitsForOutage(t *task) bool {
+	if in.outage.state == noOutage || t.isExpedited() || in.risksLastRetries(t) {
 		return false
 	}
-	if t.IsWornOut || t.retries() >= in.lastRetryCount || in.runsBeforeHandover(t, now) {
-		return true
+	if in.outage.state == recovering {
+		return in.isLastRetry(t)
 	}
-	expectedTime := max(0, in.handlerTime-in.batchWait)
-	if in.policy.Polls() && t.Received.After(in.stoppedAt) {
-		// A poll that was still open received the message during the shutdown, and so kept it from the other instances.
-		// Handle it if it can start soon and finish before the handlers are cancelled.
-		isStalled := in.busy >= in.workers && now.Sub(in.lastProgress) >= bufferTime
-		return !isStalled && now.Add(expectedTime).Before(in.cancelAt) &&
-			!in.paused && in.rateLimit.next.Sub(now) < bufferTime && !in.suspects.isolates(t)
-	}
-	inTime := in.hasMeasured && now.Add(2*expectedTime).Before(in.finishBy)
-	return inTime && in.countsHandBack && t.retries() < in.policy.MaxRetries &&
-		!in.paused && in.rateLimit.rate == 0 && !in.suspects.isolates(t)
-}
 
-// popForShutdown removes and returns a ready task that may still run during a shutdown, or nil.
-func (in *intake) popForShutdown(now time.Time) *task {
-	if !in.ready.promote(func(t *task) bool { return in.runsInShutdown(t, now) }) {
-		return nil
-	}
-	t := in.ready.pop()
-	if in.policy.isLastChance(t) {
-		t.setRetries(in.policy.MaxRetries)
-	}
-	return t
+	// A first attempt runs unless it is also the last. So does a redelivery with a retry count of 1 that this process has
+	// not tried, because its first delivery may have been lost before any handler saw it.
+	maxRetries := in.policy.MaxRetries
+	isFirst := t.retries() == 0 && maxRetries > 0
+	mayBeFirst := t.retries() == 1 && maxRetries > 2 && t.Message.Redelivered && !t.wasAttempted
+	return !isFirst && !mayBeFirst
 }
 
 // expediteRetries makes postponed retries ready if they were received before the given time. The consumer timeout would
@@ -346,7 +343,7 @@ func (in *intake) expediteRetries(before time.Time) {
 
 // take removes the tasks that wait for a worker and match.
 func (in *intake) take(match func(*task) bool) []*task {
-	taken := in.ready.take(match)
+	taken := append(in.ready.take(match), in.inherited.take(match)...)
 	for _, x := range in.postponed.take(match) {
 		taken = append(taken, x.task)
 	}
@@ -371,7 +368,7 @@ func (in *intake) takeRetries(match func(*task) bool) endedWaits {
 
 // queued returns the tasks that wait for a worker.
 func (in *intake) queued() []*task {
-	return slices.Concat(in.ready.tasks[in.ready.head:], in.postponed.tasks(), in.suspects.waiting)
+	return slices.Concat(in.ready.all(), in.inherited.queue.all(), in.postponed.tasks(), in.suspects.waiting)
 }
 
 // lastDeliveries counts the queued and running tasks that the broker would dead-letter after a requeue.
@@ -396,8 +393,10 @@ func (in *intake) nextEvent(now time.Time) time.Time {
 	return firstOf(start, in.nextDue(), in.suspects.turnDeadline(), in.yieldDeadline())
 }
 
-// nextDue returns when the first delay ends, or zero.
-func (in *intake) nextDue() time.Time { return firstOf(in.held.nextDue(), in.nextReturn()) }
+// nextDue returns when a held task or a shed retry next ends its wait, or zero.
+func (in *intake) nextDue() time.Time {
+	return firstOf(in.held.nextDue(), in.nextReturn(), in.nextRefill())
+}
 
 // firstOf returns the earliest time that is not zero.
 func firstOf(times ...time.Time) (at time.Time) {

@@ -25,7 +25,7 @@ func (in *intake) reportProblems(now time.Time, maxHeld int, fullRemedy string, 
 	hasRetries := in.postponed.len()+in.held.len()+in.shed.len() > 0
 	switch u := &in.outage; {
 	case full != "" && u.isOnlyFull():
-	case u.active && (u.isFailing(now) || hasRetries || now.Sub(u.lastFailedAt) < degradedFor):
+	case u.state == inOutage && (u.isFailing(now) || hasRetries || now.Sub(u.lastFailedAt) < degradedFor):
 		reportDegraded("every message has failed since %s, so retries are slowed down; check the handler's dependencies",
 			u.failingSince.Format(time.RFC3339))
 	case u.isFailing(now):

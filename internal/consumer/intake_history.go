@@ -52,9 +52,23 @@ func (h *history) saveRetry(t *task, retries int, due time.Time) {
 	r.retries, r.due = retries, due
 }
 
-// applyHistory applies the history to a new delivery. It returns the message's record, and clears the stored retry
-// count and due time.
-func (in *intake) applyHistory(t *task) (saved historyRecord) {
+// recordAttempt notes a call without success, and returns when the message's first such call ended.
+func (in *intake) recordAttempt(t *task, now time.Time) (firstFailedAt time.Time) {
+	r := in.history.findOrCreate(t.key())
+	if !t.wasAttempted || r.firstFailedAt.IsZero() {
+		r.firstFailedAt = now
+	}
+	if t.turn != turnFreeProbe {
+		r.lastWaitSince = time.Time{} // a replay of the message waits anew
+	}
+
+	t.wasAttempted = true
+	return r.firstFailedAt
+}
+
+// recall applies to a new delivery what this process knows of its message. It returns the message's history, and clears
+// the stored retry count and due time.
+func (in *intake) recall(t *task, now time.Time) (saved historyRecord) {
 	if t.Message.Redelivered || t.retries() > 0 {
 		if r := in.history.find(t.key()); r != nil {
 			saved = *r
@@ -62,6 +76,8 @@ func (in *intake) applyHistory(t *task) (saved historyRecord) {
 			t.wasAttempted, t.hangTimeout = true, saved.hangTimeout
 		}
 	}
+
+	in.noteWave(t, in.applyAbsence(t, now), now)
 	in.suspects.classify(t, &in.outage)
 	in.noteArrival(t)
 	return saved
@@ -84,7 +100,7 @@ func (in *intake) hungCalls(s *session, now time.Time) (hungCalls []hungCall) {
 			maxAge = max(maxAge, now.Sub(t.Received))
 		}
 	}
-	for _, r := range in.shed.heap {
+	for r := range in.shed.all {
 		maxAge = max(maxAge, now.Sub(r.received))
 	}
 	for _, t := range in.running {

@@ -8,7 +8,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// In an outage, a message's last attempt waits for the first success. Poison messages on an idle topic look the same,
+// In an outage, a message's last attempt waits for steady successes. Poison messages on an idle topic look the same,
 // so the wait ends after lastWaitFactor times the sum of the topic's delays, or after maxLastWait. Meanwhile the
 // waiting messages take turns as free probes, which spend no attempt.
 const (
@@ -20,8 +20,6 @@ const (
 type lastWait struct {
 	// since and until are zero until the wait begins. probedAt is the start of the task's latest free probe.
 	since, until, probedAt time.Time
-	// isFreeProbe is true if the running call is not the last attempt.
-	isFreeProbe bool
 }
 
 // waitedForOutage reports whether an outage has postponed the task's last attempt for long.
@@ -51,14 +49,14 @@ func (in *intake) waitsLong() bool { return in.lastWaitLimit > redeliver.Default
 // beginLastWait begins or continues the wait of a task's last attempt, and returns its end.
 func (in *intake) beginLastWait(t *task) time.Time {
 	u, w := &in.outage, &t.lastWait
-	if !w.since.Before(u.failingSince) {
+	if !w.since.Before(u.beganAt) {
 		return w.until // it returns from a probe
 	}
 
 	// The history keeps the start of the wait while the consumer timeout forces the message back to the broker.
 	r := in.history.findOrCreate(t.key())
-	if r.lastWaitSince.Before(u.failingSince) {
-		r.lastWaitSince = later(t.queuedAt, u.failingSince)
+	if r.lastWaitSince.Before(u.beganAt) {
+		r.lastWaitSince = later(t.queuedAt, u.beganAt)
 	}
 	w.since = r.lastWaitSince
 	w.until = later(in.lastWaitEnd(t), w.since.Add(u.maxDelay()))
@@ -68,7 +66,7 @@ func (in *intake) beginLastWait(t *task) time.Time {
 // lastWaitEnd applies give_up_after and the broker's limits to a wait that has begun.
 func (in *intake) lastWaitEnd(t *task) time.Time {
 	p, u, since := in.policy, &in.outage, t.lastWait.since
-	if u.isOnlyFull() && !u.lastSuccessAt.IsZero() {
+	if u.isOnlyFull() && !u.successes.lastAt.IsZero() {
 		return since // poison messages fill the consumer, and no success can come before they have left
 	}
 
@@ -104,26 +102,35 @@ func (in *intake) mayOutlastDelivery(t *task) bool {
 	mayExpire := t.Message.Expiration != "" || p.Retention > 0
 	isNearLimit := p.NativeLimit > 0 && t.Count >= p.NativeLimit/2 && !in.requeuesFreely
 	// An unknown message may have been requeued already. If each delivery began a new wait, the wait might never end.
-	mayHaveWaited := !t.wasAttempted && t.Received.Sub(in.outage.failingSince) > p.MaxUnacked
+	mayHaveWaited := !t.wasAttempted && t.Received.Sub(in.outage.beganAt) > p.MaxUnacked
 	return p.Counts != topology.CountsDeliveries && !mayExpire && !isNearLimit && !mayHaveWaited
 }
 
-// nextProbe returns when a postponed task may test whether the outage has ended.
-func (in *intake) nextProbe() (at time.Time, canProbe bool) {
+// nextProbe returns when a postponed task starts next: at the end of its wait, or to test whether the outage has ended.
+func (in *intake) nextProbe() time.Time {
 	u := &in.outage
-	if !in.isLastRetry(in.postponed.heap[0].task) {
-		return u.nextProbeAt, u.mayProbe()
-	}
+	first := in.postponed.heap[0]
 
-	// A free probe is an extra call. Poison messages among healthy ones cause many short outages, which need none.
-	return later(u.nextProbeAt, u.failingSince.Add(u.MaxPause)), u.mayProbe() && in.waitsLong()
+	switch {
+	case u.trials > 0:
+		return time.Time{}
+	case !u.mayProbe():
+		return first.due
+	case !in.isLastRetry(first.task):
+		return earlier(first.due, u.nextProbeAt)
+	case in.waitsLong():
+		// A free probe is an extra call. Poison messages among healthy ones cause many short outages, which need none.
+		return earlier(first.due, later(u.nextProbeAt, u.failingSince.Add(u.MaxPause)))
+	default:
+		return first.due
+	}
 }
 
 // popPostponed removes the postponed task that runs next.
-func (in *intake) popPostponed(now time.Time) (t *task, isFreeProbe bool) {
+func (in *intake) popPostponed(now time.Time) (*task, turn) {
 	first := in.postponed.heap[0]
 	if !in.isLastRetry(first.task) || !first.due.After(now) {
-		return in.postponed.pop().task, false
+		return in.postponed.pop().task, turnProbe
 	}
 
 	// A poison message never shows the recovery, so take the last attempt whose probe is longest ago. Among equals, the
@@ -139,14 +146,17 @@ func (in *intake) popPostponed(now time.Time) (t *task, isFreeProbe bool) {
 	heap.Remove(&in.postponed.heap, index)
 	in.postponed.updateTotals(probe, -1)
 
+	if in.outage.trials > 0 {
+		return probe.task, turnProbe
+	}
 	probe.lastWait.probedAt = now
-	return probe.task, true
+	return probe.task, turnFreeProbe
 }
 
 // continueLastWait makes a free probe wait again if its outcome has only exhausted the retries. It reports whether it
 // did.
 func (c *Consumer) continueLastWait(t *task, o redeliver.Outcome) bool {
-	if !t.lastWait.isFreeProbe {
+	if t.turn != turnFreeProbe {
 		return false
 	}
 	p, f := c.policy(), c.facts(t)

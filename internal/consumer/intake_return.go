@@ -10,15 +10,15 @@ import (
 func (in *intake) takeDue(now time.Time) endedWaits {
 	due := endedWaits{whole: in.held.takeDue(now)}
 	quota := in.returnQuota(now)
-	for in.shed.len() > 0 && !in.shed.nextDue().After(now) {
+	for in.shed.isDue(now) {
 		if len(due.shed) >= quota && now.Sub(in.shed.nextDue()) < maxOverdue {
 			break
 		}
 		r := in.shed.pop()
 
-		mayPostpone := in.outage.active && r.fate == FateRetried && !r.isEarly && !in.waitsAfterReturn(r)
-		if mayPostpone && !r.isPostponed {
-			r.isPostponed = true
+		mayPostpone := in.outage.state == inOutage && r.fate == FateRetried && !r.isEarly && !in.waitsAfterReturn(r)
+		if mayPostpone && r.state == shedForDelay {
+			r.state = shedPostponed
 			r.due = in.postponedUntil(r)
 			in.shed.add(r)
 			continue
@@ -31,6 +31,8 @@ func (in *intake) takeDue(now time.Time) endedWaits {
 	if len(due.shed) > 0 {
 		in.nextReturnAt = now.Add(min(max(in.handlerTime/4, minReturnPause), maxReturnPause))
 	}
+
+	due.shed = append(due.shed, in.takeRefill(now)...)
 	return due
 }
 
@@ -45,7 +47,7 @@ const (
 // they get only the workers that no new message needs.
 func (in *intake) returnQuota(now time.Time) int {
 	switch {
-	case !in.outage.active:
+	case in.outage.state != inOutage:
 		return math.MaxInt
 	case now.Before(in.nextReturnAt), in.ready.len() > 0:
 		return 0
@@ -57,7 +59,7 @@ func (in *intake) returnQuota(now time.Time) int {
 // nextReturn returns when the next shed retry is requeued if nothing changes, or zero.
 func (in *intake) nextReturn() time.Time {
 	due := in.shed.nextDue()
-	if due.IsZero() || !in.outage.active {
+	if due.IsZero() || in.outage.state != inOutage {
 		return due
 	}
 
@@ -82,16 +84,17 @@ func (in *intake) postponedUntil(r *shedRetry) time.Time {
 // prepareReturn notes what the next delivery of a shed retry must know. The history is too small to keep that for all
 // waiting retries.
 func (in *intake) prepareReturn(r *shedRetry) {
-	if r.failure == nil {
+	if r.failure == nil || r.state == shedInherited {
 		return
 	}
-	r.failure.isExpedited = in.outage.active && r.isPostponed && !r.staysPostponed
+	isInOutage := in.outage.state == inOutage
+	r.failure.isExpedited = isInOutage && r.state == shedPostponed
 
 	record := in.history.findOrCreate(r.key)
 	record.firstFailedAt = r.failure.firstAt
-	if r.staysPostponed {
+	if r.state == shedUntilReturn {
 		record.lastWaitSince = r.lastWaitSince
-	} else if r.fate == FateRetried && in.outage.active && in.waitsAfterReturn(r) {
-		record.lastWaitSince = later(r.due, in.outage.failingSince)
+	} else if r.fate == FateRetried && isInOutage && in.waitsAfterReturn(r) {
+		record.lastWaitSince = later(r.due, in.outage.beganAt)
 	}
 }

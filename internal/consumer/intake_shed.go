@@ -52,15 +52,23 @@ func (in *intake) shedForOthers() {
 
 // shedHeld lets a held task wait without its message, if a requeue can take the place of its next action.
 func (in *intake) shedHeld(x *heldTask) bool {
-	keepsCount := x.next.Verb == VerbAgain && x.session.retryStore != nil
-	if x.next.Verb != VerbRequeue && !keepsCount {
+	isNearLimit := in.countsHandBack && x.Count+maxLossCost >= in.policy.NativeLimit
+
+	next := x.next
+	switch {
+	case next.Verb == VerbRequeue:
+	case next.Verb == VerbAgain && x.session.retryStore != nil:
+		next.Verb = VerbRequeue
+	case x.isResumed && !isNearLimit:
+		next.Verb = VerbHandBack // the broker has already counted the retry
+	default:
 		return false
 	}
 	if !in.release(x.task, x.due.Add(in.outage.maxDelay())) {
 		return false
 	}
 
-	in.shed.add(newShedRetry(x))
+	in.shed.add(newShedRetry(&heldTask{task: x.task, next: next, due: x.due}, shedForDelay))
 	return true
 }
 
@@ -113,13 +121,11 @@ func (in *intake) shedPostponed(t *task, now time.Time) {
 		return
 	}
 
-	r := newShedRetry(&heldTask{
-		task: t, due: earlier(end, t.Received.Add(in.policy.MaxUnacked)),
-		next: Action{Fate: FateHopped, Verb: VerbHandBack, RetryCount: t.retries()},
-	})
-	r.isPostponed = true
-	r.staysPostponed = r.due.Before(end)
-	in.shed.add(r)
+	if timeout := t.Received.Add(in.policy.MaxUnacked); timeout.Before(end) {
+		in.shed.add(newShedRetry(handBack(t, timeout), shedUntilReturn))
+	} else {
+		in.shed.add(newShedRetry(handBack(t, end), shedPostponed))
+	}
 }
 
 // ShedBytes is the size of the bodies that waiting retries have left to the broker.

@@ -6,7 +6,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// The bounds of the slack in an outage: a share of the waiting messages, a number, and the time to try them all.
+// The bounds of the slack in an outage or a wave: a share of the waiting messages, and a number. In an outage, the time
+// to try them all is bounded too.
 const (
 	outageSlackDivisor = 4
 	maxOutageSlack     = 256
@@ -16,18 +17,22 @@ const (
 // outageSlackIdle is how long the workers must be idle to end that slack.
 const outageSlackIdle = 10 * time.Second
 
-// outageSlack returns the least [Window].Slack in an outage. RabbitMQ needs a new subscription whenever waiting
-// messages have used up the slack, and a quorum queue counts each as a consumer. The ordinary slack follows the rate of
-// quick calls. That rate is low in an outage, if failures are slow or retries are postponed without a call.
-func (in *intake) outageSlack(held int) int {
-	isUnderway := in.buffer.isFailing || in.postponed.len() > 0
-	if !in.outage.active || !isUnderway || in.policy.Counts != topology.CountsRequeues {
-		return 0
+// waitingSlack returns the least [Window].Slack in an outage or a wave. RabbitMQ needs a new subscription whenever
+// waiting messages have used up the slack, and a quorum queue counts each as a consumer. The ordinary slack follows the
+// rate of quick calls. That rate is low if failures are slow, or if messages begin to wait without a call.
+func (in *intake) waitingSlack(held int) int {
+	byBytes := bufferBytes / max(1, in.bodySize, in.boost.arrivalSize)
+	slack := min(held/outageSlackDivisor, maxOutageSlack, byBytes)
+	if in.wave.isArriving() {
+		return floorPowerOfTwo(slack)
 	}
 
+	isUnderway := in.buffer.isFailing || in.postponed.len() > 0
+	if in.outage.state != inOutage || !isUnderway || in.policy.Counts != topology.CountsRequeues {
+		return 0
+	}
 	byTime := time.Duration(in.workers) * outageSlackTime / max(in.handlerTime, time.Millisecond)
-	byBytes := bufferBytes / max(1, in.bodySize, in.boost.arrivalSize)
-	return floorPowerOfTwo(min(held/outageSlackDivisor, maxOutageSlack, int(byTime), byBytes))
+	return floorPowerOfTwo(min(slack, int(byTime)))
 }
 
 // decayOutageSlack ends the slack once no messages fail. Only a success ends an outage, and the next messages may be

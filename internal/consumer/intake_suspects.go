@@ -59,7 +59,7 @@ type suspects struct {
 func (s *suspects) classify(t *task, u *outage) {
 	// In an outage that outlasts the consumer timeout, the other instances requeue their retries. A high delivery count
 	// is then no sign of a crash.
-	mayBeRequeued := u.active && t.Received.Sub(u.failingSince) > s.policy.MaxUnacked
+	mayBeRequeued := u.state == inOutage && t.Received.Sub(u.beganAt) > s.policy.MaxUnacked
 	isNearLimit := s.nearLimitCount > 0 && t.Count >= s.nearLimitCount && t.Received.Sub(s.retrySeenAt) > degradedFor
 	t.isSuspect = t.Message.Redelivered && !t.wasAttempted && !mayBeRequeued && !s.policy.NeverGivesUp &&
 		(isNearLimit || s.policy.lostDeliveries(&t.Delivery) >= suspectLosses)

@@ -289,7 +289,7 @@ func TestFailuresDegradeHealthAfterTenSeconds(t *testing.T) {
 func TestWhichTaskStartsAtOnce(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	inOutage := func(in *intake) { in.outage.active, in.outage.nextProbeAt = true, now.Add(time.Hour) }
+	beginOutage := func(in *intake) { in.outage.state, in.outage.nextProbeAt = inOutage, now.Add(time.Hour) }
 	for name, tt := range map[string]struct {
 		prepare             func(*intake)
 		isExpedited, starts bool
@@ -298,8 +298,8 @@ func TestWhichTaskStartsAtOnce(t *testing.T) {
 		"beyond MaxHeld": {
 			func(in *intake) { in.held.add(&heldTask{task: testTask(0), blocksWorker: true}) }, false, false,
 		},
-		"in an outage":                  {inOutage, false, false},
-		"in an outage, for an operator": {inOutage, true, true},
+		"in an outage":                  {beginOutage, false, false},
+		"in an outage, for an operator": {beginOutage, true, true},
 	} {
 		in, retry := &testScheduler().in, testTask(2)
 		retry.failure = &failure{isExpedited: tt.isExpedited}

@@ -17,7 +17,7 @@ const (
 	// bufferTime is called quick.
 	bufferTime  = time.Second
 	bufferBytes = 8 << 20
-	// maxSlack bounds [Window].Slack outside an outage.
+	// maxSlack bounds [Window].Slack outside an outage or a wave.
 	maxSlack = 128
 )
 
@@ -43,7 +43,7 @@ func (in *intake) measure(duration time.Duration, size int) {
 	if duration < bufferTime {
 		in.buffer.quickCalls = min(in.buffer.quickCalls+1, 8*maxSlack)
 	}
-	in.buffer.isFailing = in.outage.active
+	in.buffer.isFailing = in.outage.state == inOutage
 	in.resizeBuffer(in.buffer.size)
 }
 
@@ -105,11 +105,11 @@ func (in *intake) window() Window {
 			// Give a large worker pool some slack even without a buffer. Otherwise the transport would resize for each
 			// message.
 			w.Capacity = min(in.prefetch, in.workers+size)
-			w.Slack = max(size, min(in.workers/16, maxSlack), in.outageSlack(held))
+			w.Slack = max(size, min(in.workers/16, maxSlack), in.waitingSlack(held))
 			w.Exact = size == 0
 		}
 		// Every prefetched message may fail and wait, so a boost needs room for all of them.
-		if boost := in.boost.size; boost > 0 && boost <= spare && size > 0 && !in.outage.active {
+		if boost := in.boost.size; boost > 0 && boost <= spare && size > 0 && in.outage.state != inOutage {
 			w.Boost = max(0, in.workers+boost-w.Capacity)
 			w.Capacity += w.Boost
 			size = max(size, boost)
@@ -118,7 +118,7 @@ func (in *intake) window() Window {
 			// The rate limit keeps workers idle, so ask only for the messages that can start within bufferTime.
 			w.Capacity, w.Slack, w.Exact = min(w.Capacity, in.busy+int(math.Ceil(rate*bufferTime.Seconds()))), 0, false
 		}
-		extra := min(in.outageCapacity(), spare-size)
+		extra := min(in.overtakingCapacity(), spare-size)
 		w.Capacity, w.Slack = w.Capacity+extra, min(w.Slack, spare-size-extra)
 		if in.paused { // AMQP has no window of 0
 			w = Window{Capacity: 1, Held: held, Exact: true}
@@ -134,10 +134,14 @@ func (in *intake) window() Window {
 	return w
 }
 
-// outageCapacity returns the extra capacity that lets new messages overtake retries in an outage. An idle worker takes
-// a retry rather than wait for a delivery. So if retries are slow, a new message must already be prefetched when the
-// worker becomes idle.
-func (in *intake) outageCapacity() int {
+// overtakingCapacity returns the extra capacity that lets new messages overtake inherited or postponed retries. An idle
+// worker takes a retry rather than wait for a delivery. So if retries are slow, a new message must already be
+// prefetched when the worker becomes idle.
+func (in *intake) overtakingCapacity() int {
+	if in.isReadingAhead() {
+		return in.workers
+	}
+
 	n := min(1, in.outage.probes)
 	if in.handlerTime >= bufferTime && in.policy.MaxRetries > 0 && !in.noPrefetch {
 		n = max(n, min(in.workers, in.postponed.len()))
@@ -145,9 +149,10 @@ func (in *intake) outageCapacity() int {
 	return n
 }
 
-// waiting counts the messages that wait for something other than a worker, and the bytes of their bodies.
+// waiting counts the messages that others may overtake, and the bytes of their bodies.
 func (in *intake) waiting() (n, bytes int) {
-	n, bytes = in.held.len(), in.held.bytes
+	n = in.held.len() + in.inherited.len()
+	bytes = in.held.bytes + in.inherited.bytes
 	// Include postponed tasks, so that the window grows and new messages overtake them. On a topic without retries, new
 	// messages would be postponed too.
 	if in.policy.MaxRetries > 0 {

@@ -78,8 +78,8 @@ func TestBadTenantBesideLightTrafficIsNoOutage(t *testing.T) {
 			}
 			pass(9 * time.Second)
 			r.scheduler.mu.Lock()
-			if u := &r.scheduler.in.outage; u.shouldLog || u.active && round > 7 {
-				t.Errorf("round %d: active %t, logged %t", round, u.active, u.shouldLog)
+			if u := &r.scheduler.in.outage; u.shouldLog || u.state != noOutage && round > 7 {
+				t.Errorf("round %d: state %d, logged %t", round, u.state, u.shouldLog)
 			}
 			r.scheduler.mu.Unlock()
 		}

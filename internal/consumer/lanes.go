@@ -73,7 +73,7 @@ func (l *lanes) enter(t *task, key string, p *Policy) bool {
 	// A handler of an ended session may still have the head.
 	if isFirst := keyLane.head == nil || keyLane.head.session != t.session && len(keyLane.waiting) == 0; isFirst &&
 		t.Message.Redelivered && p.countsHandovers() {
-		t.handovers, t.maxShown = int(clamp(t.Count, math.MaxInt32/2)), p.MaxRetries-1
+		t.handovers, t.maxShown = int(clamp(t.Count-t.excused, math.MaxInt32/2)), p.MaxRetries-1
 	}
 	if saved, ok := l.savedRetries[key]; ok {
 		// Only the key's first delivery in the new session can be the saved message. Compare them, because another

@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -204,7 +205,7 @@ func (p *Policy) RetryCount(d *Delivery) int {
 	// broker that counts every delivery also dead-letters by that count, so the handler has to know it.
 	usesBrokerCount := p.Counts == topology.CountsDeliveries || p.Counts == topology.CountsRequeues && !p.Sequenced
 	if usesBrokerCount && p.Strategy != topology.Republish {
-		count += clamp(d.Count, p.MaxRetries) // each is bounded, so that the sum cannot overflow
+		count += clamp(d.Count-d.excused, p.MaxRetries) // each is bounded, so that the sum cannot overflow
 	}
 	return int(clamp(max(count, int64(d.Retries)), p.MaxRetries))
 }
@@ -221,6 +222,13 @@ func (p *Policy) lostDeliveries(d *Delivery) int64 {
 		return d.Count - min(ordinaryRequeues, max(0, p.NativeLimit-topology.DeliveryHeadroom))
 	}
 	return d.Count - int64(p.MaxRetries)
+}
+
+// spareDeliveries returns how many deliveries a message can lose, and still have all its retries within the broker's
+// delivery limit.
+func (p *Policy) spareDeliveries() int64 {
+	lastCount := cmp.Or(p.DeliveryLimit, p.RedriveLimit, p.NativeLimit+1) - 1
+	return max(0, lastCount-int64(p.MaxRetries))
 }
 
 // countsHandBack reports whether a message spends a retry if a session requeues it unhandled.

@@ -63,6 +63,9 @@ type scheduler struct {
 	claim   claim
 }
 
+// reviewInterval is the time between two calls of [scheduler.review].
+const reviewInterval = bufferTime / 2
+
 var errSurplus = errors.New("every worker is busy, so another consumer may take the message")
 
 func (c *Consumer) newScheduler(o Options, p *Policy) *scheduler {
@@ -126,15 +129,15 @@ func (q *scheduler) wakeAndUnlock(now time.Time) {
 
 // isSteady reports whether tasks can be added and started without a change of the next event or the window.
 func (q *scheduler) isSteady() bool {
-	return q.in.startsImmediately() && !q.in.suspects.singleDelivery
+	return q.in.startsImmediately() && !q.in.suspects.singleDelivery && !q.in.isReadingAhead()
 }
 
 func (q *scheduler) mayStart(now time.Time) bool {
 	if q.in.stopping {
 		return q.in.ready.len() > 0
 	}
-	from, at := q.in.planNext()
-	return from != fromNone && !at.After(now)
+	next, at := q.in.planNext()
+	return next != turnNone && !at.After(now)
 }
 
 func (q *scheduler) resize() {
@@ -198,6 +201,8 @@ func (q *scheduler) initialPrefetch() int {
 // setSession makes s the session whose window is resized. Its queue is assumed to match the manifest.
 func (q *scheduler) setSession(s *session) {
 	defer q.unlock(q.lock())
+	q.in.absences.connectedAt = s.startedAt
+
 	p := q.in.policy.asDeclared()
 	q.usePolicy(p)
 	q.session, q.wantedWindow = s, Window{}
@@ -264,11 +269,12 @@ func (q *scheduler) scheduleReview() {
 	if q.isReviewScheduled || q.onSurplus == nil || !q.started || q.in.stopping {
 		return
 	}
-	mayShrink := q.in.isAdaptive && q.in.buffer != (prefetchBuffer{})
+	mayShrink := q.in.isAdaptive && q.in.buffer != (prefetchBuffer{}) || q.in.wave.isArriving()
 	mayGrow := q.in.allowance.isShared && q.in.isFull()
-	q.isReviewScheduled = mayShrink || mayGrow || q.in.keepsSharedMemory() || q.in.surplus() > 0
+	mayRequeue := q.in.mayOffer() || q.in.surplus() > 0
+	q.isReviewScheduled = mayShrink || mayGrow || mayRequeue || q.in.keepsSharedMemory()
 	if q.isReviewScheduled {
-		q.clock.AfterFunc(bufferTime/2, q.review)
+		q.clock.AfterFunc(reviewInterval, q.review)
 	}
 }
 
@@ -277,16 +283,22 @@ func (q *scheduler) review() {
 	q.callbackMu.Lock()
 	defer q.callbackMu.Unlock()
 	var surplus []*task
+	var offer endedWaits
 	now := q.lock()
 	q.isReviewScheduled = false
 	if !q.in.stopping {
 		q.in.decayBuffer(now)
 		q.in.shedForOthers()
+		q.in.wave.endIfQuiet(now)
 		surplus = q.in.takeSurplus(now)
+		offer = q.in.takeOffer(now)
 	}
 	q.unlock(now)
 	for _, t := range surplus {
 		q.onSurplus(t)
+	}
+	for x := range offer.all {
+		q.onDue(x.task, x.next)
 	}
 }
 

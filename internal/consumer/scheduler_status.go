@@ -8,7 +8,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// load counts the intake's tasks. deferred and blocking are part of held, and postponed is part of queued.
+// load counts the intake's tasks. deferred and blocking are part of held. postponed is part of queued, and includes the
+// inherited tasks.
 type load struct {
 	held, deferred, blocking, queued, postponed, busy int
 	// bodySize is the recent average.
@@ -20,10 +21,11 @@ type load struct {
 func (q *scheduler) load() load {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	postponed := q.in.postponed.len() + q.in.inherited.len()
 	return load{
 		held: q.in.held.len() + q.in.shed.len(), deferred: q.in.held.deferred, blocking: q.in.held.blocking,
-		postponed: q.in.postponed.len(), shedBytes: q.in.shed.bodyBytes,
-		queued: q.in.ready.len() + q.in.postponed.len() + len(q.in.suspects.waiting), busy: q.in.busy,
+		postponed: postponed, shedBytes: q.in.shed.bodyBytes,
+		queued: q.in.ready.len() + postponed + len(q.in.suspects.waiting), busy: q.in.busy,
 		bodySize: q.in.bodySize, runsSuspect: q.in.suspects.running != nil,
 	}
 }
@@ -102,17 +104,19 @@ func (q *scheduler) eachTask(visit func(t *task, place retrying.Place, dueAt tim
 	for _, x := range q.in.postponed.heap {
 		visit(x.task, retrying.Postponed, x.due)
 	}
-	for _, t := range slices.Concat(q.in.ready.tasks[q.in.ready.head:], q.in.suspects.waiting, q.in.running) {
+	for _, t := range slices.Concat(q.in.ready.all(), q.in.inherited.queue.all(), q.in.suspects.waiting, q.in.running) {
 		if t != nil {
 			visit(t, retrying.Due, t.queuedAt)
 		}
 	}
 
 	scratch := new(task)
-	for _, r := range q.in.shed.heap {
+	for r := range q.in.shed.all {
 		place := retrying.InConsumer
-		if r.isPostponed {
+		if r.state.isPostponed() {
 			place = retrying.Postponed
+		} else if r.state == shedInherited {
+			place = retrying.Due
 		}
 		r.fill(scratch)
 		visit(scratch, place, r.due.Add(r.remainingDelay))

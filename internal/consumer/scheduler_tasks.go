@@ -1,20 +1,22 @@
 package consumer
 
 import (
+	"slices"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// push adds a task that is due for its handler. It reports whether an outage postpones it in a full consumer.
+// push adds a task that is due for its handler. It reports whether others may overtake it in a full consumer.
 func (q *scheduler) push(t *task) (isFull bool) {
 	now := q.lock()
 	defer q.unlock(now)
 
-	postponed := q.in.postponed.len() + q.in.shed.len()
+	yielding := func() int { return q.in.postponed.len() + q.in.inherited.len() + q.in.shed.len() }
+	before := yielding()
 	q.in.add(t, now)
 
-	isFull = q.in.postponed.len()+q.in.shed.len() > postponed && q.in.isFull()
+	isFull = yielding() > before && q.in.isFull()
 	q.in.outage.wasFull = q.in.outage.wasFull || isFull
 	return isFull
 }
@@ -37,7 +39,10 @@ func (q *scheduler) pushNew(tasks []*task) {
 		hasBoostEnded = q.in.noteArrival(t) || hasBoostEnded
 	}
 
-	if q.isSteady() && !hasBoostEnded {
+	wasSteady := q.isSteady()
+	q.in.wave.interrupt(len(tasks))
+
+	if wasSteady && !hasBoostEnded {
 		q.in.updateSample(now)
 		for _, t := range tasks {
 			t.queuedAt = t.Received
@@ -59,8 +64,9 @@ func (q *scheduler) next(worker int) *task {
 	now := q.lock()
 	q.settling[worker].State = ""
 	for {
+		wasSteady := q.isSteady()
 		switch t := q.in.start(worker, now); {
-		case t != nil && q.isSteady():
+		case t != nil && wasSteady:
 			q.wakeAndUnlock(now)
 			return t
 		case t != nil || q.closed && q.copying == 0:
@@ -203,14 +209,14 @@ func (q *scheduler) removeLate(isLate func(*task) bool) []*task {
 	return late
 }
 
-// endLateWaits requeues the matching shed retries, which an outage has kept beyond their time.
+// endLateWaits requeues the matching shed retries, which an outage or busy workers have kept for too long.
 func (q *scheduler) endLateWaits(isLate func(*task) bool) {
 	q.callbackMu.Lock()
 	defer q.callbackMu.Unlock()
 
 	var late endedWaits
 	now := q.lock()
-	if !q.closed && q.in.outage.active {
+	if !q.closed && (q.in.outage.state == inOutage || q.in.shed.inheritedLen() > 0) {
 		late.shed = q.in.shed.take(isLate)
 	}
 	for _, r := range late.shed {
@@ -241,10 +247,11 @@ func (q *scheduler) endWaitsOf(match func(*task) bool, onEnd func(*heldTask)) bo
 	return isOpen
 }
 
-// recall applies the history to a new delivery, and returns the message's record.
+// recall is [intake.recall].
 func (q *scheduler) recall(t *task) (saved historyRecord, isIsolated bool) {
-	defer q.unlock(q.lock())
-	saved = q.in.applyHistory(t)
+	now := q.lock()
+	defer q.unlock(now)
+	saved = q.in.recall(t, now)
 	return saved, q.in.suspects.isolates(t)
 }
 
@@ -256,14 +263,41 @@ func (q *scheduler) saveRetry(t *task, retries int, waitLeft time.Duration) {
 	q.in.history.saveRetry(t, retries, now.Add(waitLeft))
 }
 
-// saveHeldRetries is saveRetry for all held tasks that do not wait to be published.
-func (q *scheduler) saveHeldRetries() {
-	defer q.unlock(q.lock())
-	for _, x := range q.in.held.heap {
-		if x.next.Target == nil {
-			q.in.history.saveRetry(x.task, x.next.RetryCount, x.due.Add(x.next.RemainingDelay))
+// recordLoss records a task whose delivery is lost. The action next, which may be zero, was to follow after holdLeft.
+func (q *scheduler) recordLoss(t *task, next Action, holdLeft time.Duration) {
+	now := q.lock()
+	defer q.mu.Unlock()
+	q.in.recordLoss(t, next, now.Add(holdLeft), now)
+}
+
+// recordRequeue records a task that is about to be requeued, if its next delivery needs that.
+func (q *scheduler) recordRequeue(t *task, next Action) {
+	endsWait := next.Fate == FateHopped && next.Verb == VerbHandBack
+	if t.excused == 0 && !t.isInherited && !endsWait {
+		return
+	}
+
+	now := q.lock()
+	defer q.mu.Unlock()
+	q.in.recordRequeue(t, next, now)
+}
+
+// removeLost takes out the waiting tasks of a session that has ended. It records them and the running ones, whose
+// messages can return before their handlers do.
+func (q *scheduler) removeLost(s *session) (queued []*task, held endedWaits) {
+	queued, held = q.remove(s.owns, false)
+
+	now := q.lock()
+	defer q.mu.Unlock()
+	for _, t := range slices.Concat(queued, q.in.running) {
+		if t != nil && s.owns(t) {
+			q.in.recordLoss(t, Action{}, now, now)
 		}
 	}
+	for x := range held.all {
+		q.in.recordLoss(x.task, x.next, x.due, now)
+	}
+	return queued, held
 }
 
 func (q *scheduler) recordHangs(hangs []hungCall) {

@@ -165,7 +165,7 @@ func (c *Consumer) admit(t *task) {
 		c.decide(t, redeliver.Retry(errHung))
 		return
 	}
-	waitLeft := saved.due.Sub(c.clock.Now())
+	waitLeft := later(saved.due, t.Due).Sub(c.clock.Now())
 	if t.Message.Redelivered && c.policy().reliesOnBroker() {
 		waitLeft = max(waitLeft, c.checkRedelivery(t))
 	}
@@ -296,7 +296,7 @@ func (c *Consumer) requeueLate(s *session) {
 	}
 	c.scheduler.endLateWaits(isLate)
 	lateTasks := c.scheduler.removeLate(isLate)
-	if slices.ContainsFunc(lateTasks, func(t *task) bool { return !t.waitedForOutage() }) {
+	if slices.ContainsFunc(lateTasks, func(t *task) bool { return !t.waitedForOutage() && !t.isInherited }) {
 		c.log.Warn("requeued messages that waited for a worker until the broker's consumer timeout was near; "+
 			"handle them faster, or lower Prefetch",
 			"messages", len(lateTasks), "workers", c.cfg.Workers, "prefetch", c.cfg.Prefetch)
@@ -318,7 +318,6 @@ func (c *Consumer) renew(s *session) {
 	}
 	c.wakeServe(s)
 	c.lanes.saveRetries()
-	c.scheduler.saveHeldRetries()
 	s.end()
 	c.log.Warn("the broker's consumer timeout is near for a message of a sequenced topic: all messages are requeued "+
 		"in order; lower Prefetch, shorten the delays, or raise the consumer timeout", "session", s.number)
@@ -334,7 +333,7 @@ func (c *Consumer) cleanUpSession(s *session) {
 	if c.lanes != nil {
 		notStarted = c.lanes.removeSession(s)
 	}
-	ready, held := c.scheduler.remove(s.owns, false)
+	ready, held := c.scheduler.removeLost(s)
 	notStarted += len(ready)
 	for _, t := range ready {
 		c.nextInLane(t, Action{})

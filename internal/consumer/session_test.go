@@ -61,7 +61,7 @@ func TestLostSession(t *testing.T) {
 				t.Errorf("%s settled with %v, want %v", id, b.verbs(id), want)
 			}
 		}
-		if want := map[string][]int{"held": {0, 1}, "running": {0, 1}, "waiting": {1}}; fmt.Sprint(seen) != fmt.Sprint(want) {
+		if want := map[string][]int{"held": {0, 0}, "running": {0, 0}, "waiting": {0}}; fmt.Sprint(seen) != fmt.Sprint(want) {
 			t.Errorf("handled with the retry counts %v, want %v", seen, want)
 		}
 		b.mu.Lock()

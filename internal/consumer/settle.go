@@ -22,7 +22,7 @@ import (
 func (c *Consumer) decide(t *task, o redeliver.Outcome) {
 	c.noteUndecodable(o)
 	if t.session.hasEnded.Load() {
-		c.drop(t, errSessionEnded)
+		c.dropLost(t, errSessionEnded)
 		return
 	}
 	limit := c.cfg.MaxHeld
@@ -92,6 +92,7 @@ func (c *Consumer) schedule(t *task, a Action, limit int) {
 	case holdClosed:
 		c.requeue(t, redeliver.ErrDraining, a.waitLeft(a.Hold))
 	case holdEnded:
+		c.scheduler.recordLoss(t, a, a.Hold)
 		c.drop(t, errSessionEnded)
 	}
 }
@@ -112,6 +113,7 @@ func (c *Consumer) perform(t *task, a Action) {
 		if a.Target == nil {
 			c.scheduler.saveRetry(t, a.RetryCount, a.RemainingDelay)
 		}
+		c.scheduler.recordLoss(t, a, 0)
 		c.renew(t.session)
 		c.drop(t, errSessionEnded)
 	case VerbRequeue, VerbHandBack:
@@ -119,6 +121,7 @@ func (c *Consumer) perform(t *task, a Action) {
 			c.scheduler.saveRetry(t, a.RetryCount, a.RemainingDelay)
 		}
 		c.recordRequeue(t, a)
+		c.scheduler.recordRequeue(t, a)
 		c.settle(t, a)
 	default:
 		c.settle(t, a)
@@ -156,12 +159,21 @@ func (c *Consumer) settle(t *task, a Action) bool {
 		verb = VerbAck
 	}
 	if err := t.session.settle(t, verb, a.After); err != nil {
+		c.scheduler.recordLoss(t, a, 0)
 		c.drop(t, err)
 		return false
 	}
 	c.noteSettled(t, a)
 	c.nextInLane(t, a)
 	return true
+}
+
+// dropLost drops a task whose delivery is lost. The loss is excused unless a hung handler has outlasted the lease.
+func (c *Consumer) dropLost(t *task, reason error) {
+	if t.session.hasEnded.Load() || c.clock.Now().Sub(t.Received) < c.policy().MaxUnacked {
+		c.scheduler.recordLoss(t, Action{}, 0)
+	}
+	c.drop(t, reason)
 }
 
 // nextInLane starts the next message with a settled task's key. A lane queues the messages of one key, if the topic is
@@ -198,8 +210,9 @@ func (c *Consumer) requeue(t *task, reason error, waitLeft time.Duration) {
 		waitLeft = topology.RoundUp(waitLeft, c.policy().DelayStep)
 	}
 	c.noteDeparture(t, Action{Delay: waitLeft})
+	c.scheduler.recordRequeue(t, Action{Verb: VerbHandBack, After: waitLeft})
 	if err := t.session.settle(t, VerbHandBack, waitLeft); err != nil {
-		c.drop(t, err)
+		c.dropLost(t, err)
 		return
 	}
 	c.noteHandedBack(t, reason)
@@ -208,11 +221,11 @@ func (c *Consumer) requeue(t *task, reason error, waitLeft time.Duration) {
 // publish publishes a task's copy. The task waits for the confirm.
 func (c *Consumer) publish(t *task, a Action) {
 	if t.session.hasEnded.Load() {
-		c.drop(t, errSessionEnded) // the broker redelivers the message, so a copy would be a duplicate
+		c.dropLost(t, errSessionEnded) // the broker redelivers the message, so a copy would be a duplicate
 		return
 	}
 	if t.isLost() {
-		c.drop(t, redeliver.ErrLeaseLost)
+		c.dropLost(t, redeliver.ErrLeaseLost)
 		return
 	}
 	now := c.clock.Now()
@@ -232,7 +245,7 @@ func (c *Consumer) publish(t *task, a Action) {
 		c.unconfirmedCopies.remove(t)
 		switch {
 		case errors.Is(err, redeliver.ErrLeaseLost):
-			c.drop(t, err)
+			c.dropLost(t, err)
 		case err != nil:
 			c.handleCopyFailure(t, a, err)
 		default:

@@ -10,6 +10,22 @@ import (
 // shedRetryBytes estimates the memory of a [shedRetry] with its failure, apart from their texts.
 const shedRetryBytes = 420
 
+// shedState says what a [shedRetry] waits for.
+type shedState uint8
+
+const (
+	// shedForDelay: the end of its delay.
+	shedForDelay shedState = iota
+	// shedPostponed: the end of the time that an outage adds. It runs after its next delivery.
+	shedPostponed
+	// shedUntilReturn: the end of an outage, for which it may go on waiting after its next delivery.
+	shedUntilReturn
+	// shedInherited: a worker.
+	shedInherited
+)
+
+func (s shedState) isPostponed() bool { return s == shedPostponed || s == shedUntilReturn }
+
 // shedRetry is a message that waits without its content, because the broker delivers it again after a requeue. It is a
 // fraction of a task's size.
 type shedRetry struct {
@@ -32,24 +48,23 @@ type shedRetry struct {
 	verb           Verb
 	isEarly        bool
 
-	// isPostponed is true if an outage has extended the wait. staysPostponed is true if only the consumer timeout ends
-	// that wait, so that it goes on after the next delivery.
-	isPostponed, staysPostponed bool
-	retries                     int32
-	bodySize                    int32
+	state shedState
+
+	// These are the task's.
+	isInherited, wasAttempted bool
+	retries, excused          int32
+	bodySize                  int32
 }
 
 //nolint:gosec // the counts are bounded by max_retries, and the size by the broker
-func newShedRetry(x *heldTask) *shedRetry {
+func newShedRetry(x *heldTask, state shedState) *shedRetry {
 	r := &shedRetry{
 		session: x.session, entry: x.Entry, failure: x.failure, tag: x.Tag, key: x.key(), count: x.Count,
 		received: x.Received, due: x.due, lastWaitSince: x.lastWait.since,
 		remainingDelay: x.next.RemainingDelay, nextRetries: int32(x.next.RetryCount), fate: x.next.Fate,
-		verb: x.next.Verb, isEarly: x.next.IsEarly,
-		retries: int32(x.retries()), bodySize: int32(len(x.Message.Body)),
-	}
-	if r.verb == VerbAgain {
-		r.verb = VerbRequeue
+		verb: x.next.Verb, isEarly: x.next.IsEarly, state: state,
+		isInherited: x.isInherited, wasAttempted: x.wasAttempted,
+		retries: int32(x.retries()), excused: int32(x.excused), bodySize: int32(len(x.Message.Body)),
 	}
 
 	if r.failure != nil {
@@ -67,6 +82,9 @@ func (r *shedRetry) fill(t *task) {
 	t.Entry = r.entry
 	t.Tag = r.tag
 	t.Count = r.count
+	t.excused = int64(r.excused)
+	t.isInherited = r.isInherited
+	t.wasAttempted = r.wasAttempted
 	t.Received = r.received
 	t.Message.ID = r.id
 	t.IsShed = true
@@ -85,12 +103,14 @@ func (r *shedRetry) heldTask() *heldTask {
 	return x
 }
 
-// shedRetries are the shed retries of a consumer, ordered by their due times.
+// shedRetries are the shed retries of a consumer.
 type shedRetries struct {
-	heap shedHeap
+	// inherited has those in the state shedInherited, oldest first. heap has the others, by their due times.
+	inherited []*shedRetry
+	heap      shedHeap
 	// bytes is their memory, and bodyBytes the size of the bodies that they lack.
 	bytes, bodyBytes int
-	// postponed counts the retries with isPostponed.
+	// postponed counts the retries that an outage postpones.
 	postponed int
 	// errors has each error text once, because most errors of an incident are equal.
 	errors map[string]*sharedText
@@ -101,12 +121,42 @@ type sharedText struct {
 	users int
 }
 
-func (s *shedRetries) len() int { return len(s.heap) }
+func (s *shedRetries) len() int          { return len(s.heap) + len(s.inherited) }
+func (s *shedRetries) inheritedLen() int { return len(s.inherited) }
+
+func (s *shedRetries) all(yield func(*shedRetry) bool) {
+	for _, list := range [][]*shedRetry{s.heap, s.inherited} {
+		for _, r := range list {
+			if !yield(r) {
+				return
+			}
+		}
+	}
+}
 
 func (s *shedRetries) add(r *shedRetry) {
-	heap.Push(&s.heap, r)
+	if r.state == shedInherited {
+		s.inherited = append(s.inherited, r)
+	} else {
+		heap.Push(&s.heap, r)
+	}
 	s.updateTotals(r, 1)
 }
+
+// popInherited removes the oldest inherited retries, at most n.
+func (s *shedRetries) popInherited(n int) []*shedRetry {
+	n = min(n, len(s.inherited))
+	taken := slices.Clone(s.inherited[:n])
+	clear(s.inherited[:n])
+	s.inherited = s.inherited[n:]
+
+	for _, r := range taken {
+		s.updateTotals(r, -1)
+	}
+	return taken
+}
+
+func (s *shedRetries) isDue(now time.Time) bool { return len(s.heap) > 0 && !s.heap[0].due.After(now) }
 
 // nextDue returns the first due time, or zero.
 func (s *shedRetries) nextDue() time.Time {
@@ -127,10 +177,11 @@ func (s *shedRetries) pop() *shedRetry {
 // fastest.
 func (s *shedRetries) take(match func(*task) bool) []*shedRetry {
 	scratch := new(task)
-	taken := extract((*[]*shedRetry)(&s.heap), func(r *shedRetry) bool {
+	isTaken := func(r *shedRetry) bool {
 		r.fill(scratch)
 		return match(scratch)
-	})
+	}
+	taken := append(extract((*[]*shedRetry)(&s.heap), isTaken), extract(&s.inherited, isTaken)...)
 	heap.Init(&s.heap)
 
 	for _, r := range taken {
@@ -140,14 +191,23 @@ func (s *shedRetries) take(match func(*task) bool) []*shedRetry {
 	return taken
 }
 
-// endPostponements makes the retries due that an outage has postponed.
+// endPostponements makes the retries due that an outage has postponed. The outage may go on before they have returned.
 func (s *shedRetries) endPostponements(now time.Time) {
 	if s.postponed == 0 {
 		return
 	}
 
+	// Inherited retries would return as another wave, so they wait for a worker instead.
+	isInherited := func(r *shedRetry) bool { return r.state.isPostponed() && r.isInherited }
+	for _, r := range extract((*[]*shedRetry)(&s.heap), isInherited) {
+		r.state = shedInherited
+		s.postponed--
+		s.inherited = append(s.inherited, r)
+	}
+
 	for _, r := range s.heap {
-		if r.isPostponed {
+		if r.state.isPostponed() {
+			r.state = shedUntilReturn
 			r.due = now
 		}
 	}
@@ -157,7 +217,7 @@ func (s *shedRetries) endPostponements(now time.Time) {
 func (s *shedRetries) updateTotals(r *shedRetry, delta int) {
 	s.bytes += delta * (shedRetryBytes + len(r.id))
 	s.bodyBytes += delta * int(r.bodySize)
-	if r.isPostponed {
+	if r.state.isPostponed() {
 		s.postponed += delta
 	}
 

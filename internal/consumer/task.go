@@ -21,13 +21,19 @@ type task struct {
 	retryCount atomic.Int32
 	// cachedKey is the result of [task.key], or 0.
 	cachedKey atomic.Uint64
-	// These fields belong to the [intake], which decides which task a worker handles next. wasAttempted is true if this
-	// process has handled the message before. isProbe is true if the retry tests whether an outage, in which every
-	// handler call fails, has ended. isSuspect is true if the message may have crashed a process. queuedAt is when it
-	// began to wait for a worker. hangTimeout is the handler's time limit if an earlier call hung, and otherwise 0.
-	wasAttempted, isProbe, isSuspect bool
-	queuedAt, startedAt              time.Time
-	hangTimeout                      time.Duration
+	// These fields belong to the [intake], which decides which task a worker handles next. turn says why the task last
+	// got a worker. wasAttempted is true if this process has handled the message before. isSuspect is true if the message
+	// may have crashed a process. queuedAt is when it began to wait for a worker. hangTimeout is the handler's time limit
+	// if an earlier call hung, and otherwise 0.
+	turn                    turn
+	wasAttempted, isSuspect bool
+	queuedAt, startedAt     time.Time
+	hangTimeout             time.Duration
+	// isInherited is true if the task came in a [wave], and isResumed if it continues a wait that a lost connection
+	// interrupted. Both end when it gets a worker.
+	isInherited, isResumed bool
+	// isAbsent is true once the task's [absence] is recorded.
+	isAbsent bool
 	// lastWait belongs to the intake too.
 	lastWait lastWait
 	// wasDeclined is true if the handler did not attempt the task during a shutdown. It belongs to the intake too.
@@ -58,6 +64,8 @@ func (t *task) handlerMessage() *redeliver.Message {
 // failure, so they never make an attempt the last.
 func (t *task) shownRetries() int { return max(t.retries(), min(t.retries()+t.handovers, t.maxShown)) }
 
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
 // key identifies the task's message across deliveries and processes. Messages need not have ids.
 func (t *task) key() uint64 {
 	if sum := t.cachedKey.Load(); sum != 0 {
@@ -71,11 +79,19 @@ func (t *task) key() uint64 {
 	}
 	body := crc32.ChecksumIEEE(hashInput) ^ uint32(len(m.Body)) //nolint:gosec // a hash
 	sum := (uint64(crc32.ChecksumIEEE([]byte(m.ID)))<<32|uint64(body))*mix | 1
+
+	// If only the ids or only the bodies differ, those 32 bits would confuse two of 100,000 messages.
+	second := crc32.Update(crc32.Checksum([]byte(m.ID), castagnoli), castagnoli, hashInput)
+	sum ^= uint64(second) << 1
+
 	t.cachedKey.Store(sum)
 	return sum
 }
 
 func (t *task) is(other *task) bool { return t == other }
+
+// isExpedited reports whether the task's next attempt waits for nothing but a worker.
+func (t *task) isExpedited() bool { return t.failure != nil && t.failure.isExpedited }
 
 // isLost reports whether the broker may have given the message to another consumer.
 func (t *task) isLost() bool {

@@ -222,6 +222,8 @@ type Delivery struct {
 	Message redeliver.Message
 	// Count is how often the broker says the message was delivered before; it is not trusted until the policy clamped it.
 	Count int64
+	// excused is the part of Count that this process's lost connections have caused. The engine sets it.
+	excused int64
 	// Retries and Due are what a [RetryStore] has stored. Count is then the number of handler calls that never ended.
 	Retries int
 	Due     time.Time

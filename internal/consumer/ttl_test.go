@@ -107,7 +107,7 @@ func TestOutagePostponesNoMessageBeyondItsTTL(t *testing.T) {
 	} {
 		p := newPolicy(t, tt.spec, redeliver.Config{})
 		in := intake{policy: &p, lastWaitLimit: maxLastWait}
-		in.outage.failingSince = now
+		in.outage.beganAt = now
 
 		last := &task{session: &session{}, queuedAt: now}
 		last.setRetries(p.MaxRetries)

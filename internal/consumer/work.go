@@ -50,11 +50,12 @@ func (c *Consumer) work(worker int) {
 		flush()
 		switch {
 		case t.session.hasEnded.Load():
+			c.scheduler.recordLoss(t, Action{}, 0)
 			c.scheduler.finishTask(worker, nil)
 			c.nextInLane(t, Action{}) // the broker has requeued it, and no handler has seen it
 		case t.isLost():
 			c.scheduler.finishTask(worker, nil)
-			c.drop(t, redeliver.ErrLeaseLost)
+			c.dropLost(t, redeliver.ErrLeaseLost)
 		case c.lanes != nil && c.lanes.hasFailed(t):
 			c.scheduler.finishTask(worker, nil)
 			c.decide(t, redeliver.Reject(redeliver.ErrSequenceFailed))
@@ -158,7 +159,7 @@ func (c *Consumer) handle(parent context.Context, t *task) redeliver.Outcome {
 		return redeliver.Park(&redeliver.SizeError{Size: size, Max: c.cfg.MaxMessageSize})
 	}
 	msg := t.handlerMessage()
-	msg.LastAttempt = c.policy().isLastAttempt(msg, t.startedAt) && !t.lastWait.isFreeProbe
+	msg.LastAttempt = c.policy().isLastAttempt(msg, t.startedAt) && t.turn != turnFreeProbe
 	c.counters.handled.Add(1)
 	ctx := t.session.handlerCtx
 	if leaser := t.session.leaser; leaser != nil {

@@ -163,7 +163,7 @@ func TestBrokerDelayed(t *testing.T) {
 		for range 5 {
 			call := g.next(t)
 			again := call.msg.ID == first.msg.ID || call.msg.ID == second.msg.ID
-			if again != (call.msg.RetryCount == 1) || again && time.Since(lost) < delayStep {
+			if call.msg.RetryCount > 0 || again && time.Since(lost) < delayStep {
 				t.Errorf("%s came after %s with the retry count %d", call.msg.ID, time.Since(lost), call.msg.RetryCount)
 			}
 			call.answer <- redeliver.Ack()

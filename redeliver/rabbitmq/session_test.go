@@ -18,6 +18,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
@@ -90,8 +91,8 @@ func TestLateOutcomeSettlesNothing(t *testing.T) {
 	})
 }
 
-// TestLostConnectionCosts: a lost connection spends one count of every
-// prefetched message, touched or not, and of no other.
+// TestLostConnectionCosts: the broker counts a delivery of every prefetched
+// message, touched or not, and of no other. None of them is a retry.
 func TestLostConnectionCosts(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -106,7 +107,11 @@ func TestLostConnectionCosts(t *testing.T) {
 	counted := 0
 	for range 20 {
 		call := g.next(t)
-		counted += call.msg.RetryCount
+		count, _ := topology.HeaderInteger(call.msg.Headers[topology.HeaderDeliveryCount])
+		counted += int(count)
+		if call.msg.RetryCount > 0 {
+			t.Errorf("%s has the retry count %d", call.msg.ID, call.msg.RetryCount)
+		}
 		call.answer <- redeliver.Ack()
 	}
 	if counted != 6 {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -47,7 +48,7 @@ func TestWideningRequeuesNothing(t *testing.T) {
 	l.mustStop()
 }
 
-// Messages wait on many channels. A lost connection costs each at most two deliveries, and none is lost.
+// Messages wait on many channels. A lost connection can cost each two deliveries, but no retry, and none is lost.
 func TestLostConnectionWithManyChannels(t *testing.T) {
 	t.Parallel()
 	const messages = 1000
@@ -58,7 +59,7 @@ func TestLostConnectionWithManyChannels(t *testing.T) {
 		if !cut.Load() {
 			return waitLong
 		}
-		if m.RetryCount > 2 {
+		if m.RetryCount != 1 {
 			t.Errorf("%s has the retry count %d", m.ID, m.RetryCount)
 		}
 		return redeliver.Ack()
@@ -67,6 +68,8 @@ func TestLostConnectionWithManyChannels(t *testing.T) {
 	cut.Store(true)
 	w.closeConnections()
 	l.await(redeliver.EventConnected, 2)
+	testkit.WaitFor(t, func() (bool, string) { return l.Stats().Held == messages, "not all messages have returned" })
+	actOnListed(t, l, retrying.Retry)
 	testkit.WaitFor(t, func() (bool, string) {
 		acked := map[string]bool{}
 		for _, e := range l.of(redeliver.EventAcked) {

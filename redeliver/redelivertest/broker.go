@@ -190,10 +190,11 @@ func (s *sharedState) heldMessages(doc topology.Manifest) []redeliver.Message {
 }
 
 // Disconnect drops all consumer connections, like a broker restart. Their messages are requeued and counted as the
-// emulated version would count them. The outcomes of running handlers are dropped. Consumers reconnect after 100 ms,
-// with backoff; use [Broker.Advance] to pass that time.
+// emulated version would count them. A message that returns to the same consumer keeps its delay and its retries. The
+// outcomes of running handlers are dropped. Consumers reconnect after 100 ms, with backoff; use [Broker.Advance] to
+// pass that time.
 //
-// Amazon SQS has no connections, so there it emulates a process crash: messages return after their visibility timeout,
+// Amazon SQS has no connections, so there it emulates a lost network: messages return after their visibility timeout,
 // with their receive count raised by one.
 func (b *Broker) Disconnect() { b.memory.Disconnect() }
 

@@ -124,8 +124,7 @@ func TestAge(t *testing.T) {
 	}
 }
 
-// TestDisconnect: a lost connection hands messages out again, and on a quorum
-// queue that counts as a retry.
+// TestDisconnect: a message that returns after a lost connection keeps its delay and its retries.
 func TestDisconnect(t *testing.T) {
 	t.Parallel()
 	b := redelivertest.New(t, redelivertest.Manifest(t, redelivertest.Topic{}))
@@ -143,7 +142,11 @@ func TestDisconnect(t *testing.T) {
 		t.Errorf("%+v", h)
 	}
 	b.Advance(time.Second) // the consumer connects again
-	if s := c.Stats(); !slices.Equal(counts, []int{0, 1}) || s.Dropped != 1 || s.Reconnects != 1 {
+	if len(counts) != 1 {
+		t.Errorf("handled with %v before the end of the delay", counts)
+	}
+	b.Advance(4 * time.Second)
+	if s := c.Stats(); !slices.Equal(counts, []int{0, 0}) || s.Dropped != 1 || s.Reconnects != 1 {
 		t.Errorf("handled with %v; %+v", counts, s)
 	}
 }

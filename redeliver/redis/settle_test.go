@@ -347,7 +347,7 @@ func TestKeepAckedAndExistingStreams(t *testing.T) {
 	}
 }
 
-// The next session releases the entries of a lost one before their lease ends. Only one that was started spends a retry.
+// The next session releases the entries of a lost one before their lease ends. None of them spends a retry.
 func TestLostSessionIsReleased(t *testing.T) {
 	t.Parallel()
 	each(t, func(t *testing.T, o *topic) {
@@ -365,7 +365,7 @@ func TestLostSessionIsReleased(t *testing.T) {
 		conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.InFlight == 2 && begun.Load() })
 		o.disconnect()
 		conformance.WaitForStats(t, c, func(s redeliver.Stats) bool { return s.Acked == 2 })
-		if got := []string{<-counts, <-counts}; !slices.Contains(got, "started 1") || !slices.Contains(got, "buffered 0") {
+		if got := []string{<-counts, <-counts}; !slices.Contains(got, "started 0") || !slices.Contains(got, "buffered 0") {
 			t.Errorf("handled %q", got)
 		}
 	})

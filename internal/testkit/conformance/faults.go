@@ -145,30 +145,33 @@ func parkedQueueMissing(w *world) {
 	w.checkStats(got, want.stats)
 }
 
-// retryCountAfterLoss returns a message's retry count after a lost session. The loss spends a retry if the broker
-// counts deliveries.
-func (v variant) retryCountAfterLoss() int {
-	if v.brokerCountsRetries() {
-		return 1
-	}
-	return 0
-}
-
-// sessionLostDuringWait checks that a message that waits in the consumer is redelivered at once if the session is lost.
+// sessionLostDuringWait checks that a message that waits in the consumer keeps waiting if the session is lost.
 func sessionLostDuringWait(w *world) {
 	s := story{id: "a", outcomes: outcomeList(redeliver.Retry(errBoom), redeliver.Ack())}
 	c := w.consume(redeliver.Config{}, s)
 	w.publish(s)
 	w.untilEvent(redeliver.EventRetried)
+
 	w.Disconnect()
-	w.untilEnded(s)
-	w.checkLoss(c, redeliver.Stats{
-		Delivered: 2, Handled: 2, Retried: 1, Acked: 1, Dropped: 1, SessionsLost: 1, Reconnects: 1,
+	w.Until(func() (bool, string) {
+		stats := c.Stats()
+		return stats.Delivered == 2 && stats.Held == 1, fmt.Sprintf("the message does not wait again: %+v", stats)
 	})
+	if err := c.Close(); err != nil {
+		w.t.Errorf("the consumer did not stop cleanly: %v", err)
+	}
+	w.checkStats(c.Stats(), redeliver.Stats{
+		Delivered: 2, Handled: 1, Retried: 1, HandedBack: 1, Dropped: 1, SessionsLost: 1, Reconnects: 1,
+	})
+
+	// Only a restart ends the wait.
+	next := w.consume(redeliver.Config{}, s)
+	w.untilEnded(s)
+	w.closeAndCheckEmpty(next)
 }
 
 // sessionLostDuringHandler checks that a handler's outcome is dropped if its session was lost, and that the message is
-// redelivered.
+// redelivered with all its retries.
 func sessionLostDuringHandler(w *world) {
 	handlerStarted, resume := make(chan struct{}), make(chan struct{})
 	c := w.Consume(redeliver.Config{OnEvent: w.recordEvent},
@@ -190,18 +193,16 @@ func sessionLostDuringHandler(w *world) {
 	w.awaitEvent(redeliver.EventDisconnected)
 	close(resume)
 	w.untilEnded(s)
-	w.checkLoss(c, redeliver.Stats{Delivered: 2, Handled: 2, Acked: 1, Dropped: 1, SessionsLost: 1, Reconnects: 1})
-}
-
-func (w *world) checkLoss(c Consumer, want redeliver.Stats) {
-	w.t.Helper()
 	w.closeAndCheckEmpty(c)
+
 	w.mu.Lock()
 	calls := w.history.calls["a"]
 	w.mu.Unlock()
 	got := fmt.Sprint(calls[0].msg.RetryCount, calls[1].msg.RetryCount)
-	if want := fmt.Sprint(0, w.v.retryCountAfterLoss()); got != want || len(calls) != 2 {
-		w.t.Errorf("handled %d times, with the retry counts %s, want %s", len(calls), got, want)
+	if got != "0 0" || len(calls) != 2 {
+		w.t.Errorf("handled %d times, with the retry counts %s, want 0 0", len(calls), got)
 	}
-	w.checkStats(c.Stats(), want)
+	w.checkStats(c.Stats(), redeliver.Stats{
+		Delivered: 2, Handled: 2, Acked: 1, Dropped: 1, SessionsLost: 1, Reconnects: 1,
+	})
 }

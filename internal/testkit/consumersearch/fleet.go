@@ -124,6 +124,10 @@ type process struct {
 	// handler call last started or ended.
 	failures                                int
 	failingSince, lastFailure, lastActivity time.Duration
+	// acksOwed is how many more acks end the process's last run of failures. lastSpacedAck is the latest ack
+	// that came ackSpacing after the one before.
+	acksOwed      int
+	lastSpacedAck time.Duration
 	// longestCall is the duration of the longest call that was not cancelled.
 	longestCall time.Duration
 	// lastDisconnect is when the process last lost its connection. The outcome of a call that spans this time is

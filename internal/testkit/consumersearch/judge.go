@@ -85,10 +85,28 @@ func (r *run) judgeEarly(e earlyCall) {
 			})
 		return from <= at && at <= to || mayDuplicate
 	}
-	if !slices.ContainsFunc(r.sessionEnds, isExcuse) {
+	if !slices.ContainsFunc(r.sessionEnds, isExcuse) || r.mustKeepWait(e) {
 		r.recordViolation("C3", "a retry was early", "%s waited %s of %s; its calls ended at %v, and sessions at %v",
 			e.id, e.at-e.lastCallEnd, e.minWait, e.callEnds, r.sessionEnds)
 	}
+}
+
+// mustKeepWait reports whether a message can only have returned to the process that held it, whose lost connections
+// must not end its wait.
+func (r *run) mustKeepWait(e earlyCall) bool {
+	// An outcome that met a lost connection may have been dropped, or may have left a second copy.
+	isDuringCall := func(at time.Duration) bool {
+		return slices.ContainsFunc(e.callEnds, func(end time.Duration) bool {
+			return at >= end-e.HandlerTime-r.slack/10 && at <= end+r.RoundTrip+r.slack/10
+		})
+	}
+	return r.hasOneProcess() && r.Version != "" && !slices.ContainsFunc(r.sessionEnds, isDuringCall)
+}
+
+// hasOneProcess reports whether one process gets all messages from the start of the run to its end.
+func (r *run) hasOneProcess() bool {
+	endsProcess := func(f Fault) bool { return f.Kind == Deploy || f.Kind == Kill }
+	return r.Instances == 1 && !slices.ContainsFunc(r.Faults, endsProcess) && !r.hasKind(Crashes, Hangs, Deaf)
 }
 
 // sample checks each instance's resource limits (C5), health (C6) and idle workers (C7).
@@ -196,8 +214,9 @@ func (r *run) judgeDeadLetter(e *entry) {
 	if r.Topic.Sequenced && e.calls == 0 && r.hasOnlyCleanExits() && !r.mayOutlastShutdowns() {
 		r.recordViolation("C8", "handovers dead-lettered a message that no handler saw", "%s", e.id)
 	}
-	if r.mustSurviveOutage() {
-		r.recordViolation("C2", "an outage dead-lettered a message", "%s after %d calls", e.id, e.calls)
+	if r.mustSurviveOutage() && len(r.deadLetterIDs) > strayAckCost*r.strayAcks() {
+		r.recordViolation("C2", "an outage dead-lettered a message", "%s after %d calls, and %d in all",
+			e.id, e.calls, len(r.deadLetterIDs))
 	}
 	counts := r.broker.Counts()
 	// If a dead process can still receive a message, also count the kills and disconnections from before the message
@@ -207,6 +226,11 @@ func (r *run) judgeDeadLetter(e *entry) {
 	}
 	losses := e.faultsAtDeadLetter.losses - e.faultsAtPublish.losses
 	shutdowns := e.faultsAtDeadLetter.shutdowns - e.faultsAtPublish.shutdowns
+	// A lost connection costs nothing if the message returns to the same process, within the broker's delivery limit. A
+	// real broker also has deliveries in transit, which the process never sees.
+	if r.hasOneProcess() && r.slack == 0 && !counts.NoHeadroom && r.DeliveryLimit == 0 {
+		losses = 0
+	}
 	// faultCost is how much injected faults may have added to the message's delivery count. A shutdown that has to
 	// abandon a handler costs as much as a lost connection.
 	faultCost := losses*counts.Losses + shutdowns*max(counts.Shutdowns, r.interruptionCost(counts))

@@ -143,7 +143,7 @@ func (p *process) Handle(ctx context.Context, m *redeliver.Message) redeliver.Ou
 	r.calls = append(r.calls, call{start: start, end: r.now(), isFirst: start == e.firstCallStart, isAcked: e.isAcked})
 	switch outcome.Kind() {
 	case redeliver.OutcomeAck:
-		p.failures = 0
+		p.noteAck()
 	case redeliver.OutcomeDefer:
 	default:
 		if start < p.lastDisconnect || ctx.Err() != nil {
@@ -156,9 +156,21 @@ func (p *process) Handle(ctx context.Context, m *redeliver.Message) redeliver.Ou
 		p.lastFailure = r.now()
 		if p.failures >= redeliver.DefaultWorkers {
 			r.lastAllFailing = r.now()
+			p.acksOwed = manyAcks
 		}
 	}
 	return outcome
+}
+
+// noteAck records a success. r.mu is held.
+func (p *process) noteAck() {
+	p.failures = 0
+	p.acksOwed--
+
+	if now := p.run.now(); now-p.lastSpacedAck >= ackSpacing {
+		p.lastSpacedAck = now
+		p.acksOwed -= manyAcks/steadyAcks - 1
+	}
 }
 
 // beginCall records the start of a call. It returns nil in a dead process.
@@ -195,7 +207,7 @@ func (r *run) outcome(e *entry, m *redeliver.Message) redeliver.Outcome {
 	case e.Kind == Invalid:
 		e.isRejected = true
 		return redeliver.Reject(errFailed)
-	case r.now() < r.outageEnd, e.Kind == Bad, e.Kind == Flaky && e.waits < e.Times:
+	case r.now() < r.outageEnd && e.Kind != Ignored, e.Kind == Bad, e.Kind == Flaky && e.waits < e.Times:
 		e.failures, e.waits, e.minWait = e.failures+1, e.waits+1, r.minDelay(m.RetryCount)
 		return redeliver.Retry(errFailed)
 	case e.Kind == Asks && e.waits < e.Times:

@@ -14,6 +14,9 @@ const (
 	// outageDelay is how much later a retry may come while every message fails. A last attempt may wait for
 	// lastWaitFactor times the sum of the topic's delays instead, up to maxLastWait.
 	outageDelay, lastWaitFactor, maxLastWait = time.Minute, 3, time.Hour
+	// Last attempts wait until steadyAcks acks that are ackSpacing apart, or manyAcks at any pace, have ended an outage.
+	// Until then, each ack may cost strayAckCost messages.
+	steadyAcks, ackSpacing, manyAcks, strayAckCost = 8, 250 * ms, 64, 3
 )
 
 // hasOnlyCleanExits reports whether no consumer has crashed, been killed or lost its connection so far, and the
@@ -52,12 +55,14 @@ func (r *run) judgeIdle(p *process) {
 	if isAnyFailing {
 		r.lastAllFailing = r.now()
 	}
+	isAnyRecovering := slices.ContainsFunc(r.processes, func(p *process) bool { return p != nil && p.acksOwed > 0 })
 	for _, e := range r.entries {
 		if e.dueAt > r.now() || r.deadLetterIDs[e.id] || e.Key != "" || r.mayWait(e) {
 			continue
 		}
 		limit := maxStartDelay + r.slack/4
-		if r.lastAllFailing > 0 && r.lastAllFailing >= e.dueAt && (e.calls > 0 || r.shutdowns > 0 || r.maxRetries() == 0) {
+		isInOutage := r.lastAllFailing > 0 && r.lastAllFailing >= e.dueAt || isAnyRecovering
+		if isInOutage && (e.calls > 0 || r.shutdowns > 0 || r.maxRetries() == 0) {
 			limit += r.outageDelayOf(e)
 		}
 		if waited := r.now() - max(e.dueAt, p.freeSince); waited > limit {
@@ -144,12 +149,23 @@ func (r *run) lastWait() time.Duration {
 }
 
 // mustSurviveOutage reports whether the scenario is one outage (a period in which every handler call fails) that the
-// last attempts outwait, with enough messages for each consumer to detect it. No message may be dead-lettered then.
+// last attempts outwait, with enough messages for each consumer to detect it. Only stray acks may cost messages then.
 func (r *run) mustSurviveOutage() bool {
-	if len(r.Faults) != 1 || len(r.Bursts) != 1 || r.maxRetries() == 0 {
+	bursts := slices.DeleteFunc(slices.Clone(r.Bursts), func(b Burst) bool { return b.Kind == Ignored })
+	if len(r.Faults) != 1 || len(bursts) != 1 || r.maxRetries() == 0 || r.strayAcks() >= steadyAcks {
 		return false
 	}
-	f, b := r.Faults[0], r.Bursts[0]
+	f, b := r.Faults[0], bursts[0]
 	return f.Kind == Outage && f.Duration < r.lastWait() && f.At < b.At &&
 		b.Kind == Healthy && b.HandlerTime <= 20*ms && b.N >= 100*r.Instances
+}
+
+// strayAcks counts the messages that are acked even in an outage.
+func (r *run) strayAcks() (n int) {
+	for _, b := range r.Bursts {
+		if b.Kind == Ignored {
+			n += b.N
+		}
+	}
+	return n
 }

@@ -2,6 +2,7 @@ package consumersearch
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"pgregory.net/rapid"
@@ -40,6 +41,8 @@ const (
 	// Bad always fails, and Invalid is rejected.
 	Bad     Kind = "bad"
 	Invalid Kind = "invalid"
+	// Ignored is acked even in an outage, like an event of a type that the handler does not know.
+	Ignored Kind = "ignored"
 	// Crashes kills the process.
 	Crashes Kind = "crashes"
 	// Hangs blocks the handler until its context is cancelled. The kind Deaf also ignores the cancellation.
@@ -90,6 +93,8 @@ type Scale struct {
 	Counts                                    []int
 	// Backlog is a number of messages under which the window grows.
 	Backlog int
+	// Waiting is a number of retries that wait through a deploy or a lost connection.
+	Waiting int
 	// Tiers are the topic's retry delays. Lease is the time after which an unacked message can be redelivered: the
 	// lease on Redis, ack_wait on NATS, or the visibility timeout on SQS.
 	Tiers []time.Duration
@@ -109,6 +114,7 @@ func Simulated() Scale {
 		Outages:      []time.Duration{3 * time.Second, time.Minute, 20 * time.Minute},
 		Counts:       []int{1, 5, 30, 100, 600},
 		Backlog:      3000,
+		Waiting:      3000,
 		Tiers:        []time.Duration{5 * time.Second, 30 * time.Second, 2 * time.Minute},
 		Virtual:      true,
 	}
@@ -123,6 +129,7 @@ func Real() Scale {
 		Outages:      []time.Duration{time.Second, 4 * time.Second},
 		Counts:       []int{1, 5, 30, 100},
 		Backlog:      2000,
+		Waiting:      1000,
 		Tiers:        []time.Duration{time.Second, 2 * time.Second},
 		Lease:        5 * time.Second,
 	}
@@ -162,6 +169,9 @@ func Generator(scale Scale, broker string, versions ...string) *rapid.Generator[
 		if pick(t, true, false, false) {
 			s.drawDistance(t, scale)
 		}
+		if pick(t, true, false, false, false, false, false, false, false) {
+			s.drawIncident(t, scale)
+		}
 		return s
 	})
 }
@@ -178,6 +188,35 @@ func (s *Scenario) drawDistance(t *rapid.T, scale Scale) {
 	s.Bursts = append([]Burst{backlog}, s.Bursts...)
 	if len(s.Faults) > 0 {
 		s.Faults[0].At = backlog.At + pick(t, 300*ms, 500*ms)
+	}
+}
+
+// drawIncident replaces the bursts and faults. Either thousands of retries wait through deploys and lost connections,
+// or an outage has stray acks.
+func (s *Scenario) drawIncident(t *rapid.T, scale Scale) {
+	if s.Topic.Sequenced || s.maxRetries() == 0 {
+		return
+	}
+
+	if pick(t, true, false) {
+		outage := pick(t, scale.Outages...)
+		s.Faults = []Fault{{Kind: Outage, Duration: outage}}
+		s.Bursts = []Burst{{At: 100 * ms, N: 200 * s.Instances, Kind: Healthy, HandlerTime: ms}}
+		for range pick(t, 1, 3) {
+			at := outage / 10 * pick[time.Duration](t, 2, 5, 9)
+			s.Bursts = append(s.Bursts, Burst{At: at, N: 1, Kind: Ignored, HandlerTime: ms})
+		}
+		return
+	}
+
+	// The faults come after the first calls, and before the longest delay ends.
+	delay := slices.Max(scale.Delays)
+	s.Bursts = []Burst{{N: scale.Waiting, Kind: Asks, Times: 2, Delay: delay, HandlerTime: pick(t, ms, 20*ms)}}
+	s.Faults = nil
+	for i := range pick[time.Duration](t, 1, 3) {
+		at := delay / 5 * (i + 1)
+		s.Faults = append(s.Faults, Fault{At: at, Kind: pick(t, Deploy, Disconnect)})
+		s.Bursts = append(s.Bursts, Burst{At: at + time.Second, N: 1, Kind: Healthy, HandlerTime: ms})
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 
 // The values of a topic's acknowledge_warnings that [CheckTopic] knows.
 const (
-	// WarningClassicInPlace accepts that a lost connection resets the retry count of a message that is retried in place
+	// WarningClassicInPlace accepts that a restart resets the retry count of a message that is retried in place
 	// (kept unacked during its delay) on a classic queue.
 	WarningClassicInPlace = "in_place_on_classic"
 	// WarningUnusedHoldQueues confirms that hold queues which the retry policy does not use are there for delays that
@@ -56,7 +56,7 @@ func CheckTopic(spec rmqtopology.Spec, acknowledged []string) (found Findings) {
 	isInPlace := retry.Strategy == "" || retry.Strategy == topology.InPlace
 	if spec.QueueType == rmqtopology.Classic && retry.MaxRetries > 0 && isInPlace {
 		add(WarningClassicInPlace, newWarning("Retries in place on a classic queue", fmt.Sprintf("retries in the "+
-			"consumer, but its classic work queue does not count deliveries. If the consumer or its connection fails, a "+
+			"consumer, but its classic work queue does not count deliveries. If the consumer restarts, a "+
 			"message gets all %d retries again, so one that crashes its consumer is redelivered forever. Use the strategy "+
 			"%q with hold queues, or a convention with quorum queues. Hold queues are additional queues, and help "+
 			"only if the consumer publishes its retries to them, as redeliver's consumer does. "+
