@@ -60,6 +60,7 @@ func render(name string, measured results) (string, error) {
 		"highest": measured.highest,
 		"network": measured.network,
 		"waiting": measured.waiting,
+		"deploy":  measured.deploy,
 		"count":   formatCount,
 	}
 	page, err := template.New(name+".tmpl").Funcs(functions).ParseFS(templateFiles, name+".tmpl")

@@ -51,6 +51,29 @@ func TestStalledRunIsNotMissing(t *testing.T) {
 	}
 }
 
+func TestDeployShowsItsBounds(t *testing.T) {
+	t.Parallel()
+	r := results{byFile: map[string][]figure{"deploy": {
+		{Name: "kafka, 10 waiting, default: waiting", Value: 10},
+		{Name: "kafka, 10 waiting, default: longest wait", Value: 0.577},
+		{Name: "kafka, 10 waiting, default: repeated"},
+		{Name: "kafka, 1000 waiting, default: waiting", Value: 1000},
+		{Name: "kafka, 1000 waiting, default: longest wait", Value: 20.9, Note: lowerBound},
+		{Name: "kafka, 1000 waiting, default: repeated", Value: 1234, Note: lowerBound},
+		{Name: "kafka, 2000 waiting, default: waiting", Value: 6, Note: "6 failed, 6 succeeded, stalled"},
+	}}}
+
+	for failing, want := range map[string]deployRun{
+		"10":    {Wait: "0.58 s", Repeated: "0"},
+		"1,000": {Wait: "over 20 s", Repeated: "at least 1,234"},
+		"2,000": {Wait: "stalls at 6", Repeated: "not run"},
+	} {
+		if got, err := r.deploy("Kafka", failing, "default"); err != nil || got != want {
+			t.Errorf("%s: got %+v and %v, want %+v", failing, got, err, want)
+		}
+	}
+}
+
 func TestFormatNumber(t *testing.T) {
 	t.Parallel()
 	for value, want := range map[float64]string{0.26: "0.3", 17: "17", 999.6: "1,000", 1234567: "1,234,567"} {
