@@ -15,6 +15,8 @@ import (
 const (
 	// maxAbsences leaves room for the records of a full consumer beside as many whose messages went elsewhere.
 	maxAbsences = 2 * redeliver.DefaultMaxRetrying
+	// absenceGrace is how long a record is kept after its message is due, because a backlog may delay the message.
+	absenceGrace = time.Hour
 	// absencePurgeInterval is the shortest time between two searches for expired records.
 	absencePurgeInterval = time.Minute
 	// maxLossCost is how many deliveries one lost connection can cost. RabbitMQ may pass the messages of one closing
@@ -43,7 +45,7 @@ type absence struct {
 	count, excused int32
 	// retries is the retry count of its next call.
 	retries int32
-	// session is the number of the last session that cannot have lost it.
+	// session is the number of the session that had it.
 	session int32
 
 	cause                     absenceCause
@@ -89,7 +91,7 @@ func (s *absences) take(key uint64, now time.Time) absence {
 
 // purge removes the records of messages that have gone to other instances.
 func (s *absences) purge(now time.Time) {
-	cutoff := now.Add(-departureGrace)
+	cutoff := now.Add(-absenceGrace)
 	if now.Sub(s.purgedAt) < absencePurgeInterval || s.connectedAt.After(cutoff) {
 		return
 	}
@@ -105,9 +107,7 @@ func (in *intake) recordLoss(t *task, next Action, holdEnd, now time.Time) {
 	}
 
 	a := newAbsence(t, leftByLoss, now)
-	a.session--
-
-	if next.Fate.waits() && next.Target == nil {
+	if next.Fate.waits() {
 		a.retries = narrow(max(t.retries(), next.RetryCount))
 		a.due = next.dueAfter(holdEnd).UnixNano()
 	}
@@ -163,6 +163,9 @@ func (in *intake) applyAbsence(t *task, now time.Time) absence {
 	// Deliveries beyond our own losses are another instance's. It cannot have finished a retry within its delay.
 	p := in.policy
 	ours := int64(t.session.number) - int64(a.session)
+	if a.cause == leftByLoss {
+		ours = max(ours, 1) // a lease can end without its session
+	}
 	if now.Sub(time.Unix(0, a.leftAt)) < p.delay(int(a.retries), 0) {
 		ours *= maxLossCost
 	}

@@ -1,10 +1,6 @@
 package consumer
 
-import (
-	"time"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-)
+import "time"
 
 // On RabbitMQ, a consumer that stops requeues its waiting retries, and the queue delivers them before any new message.
 // The next consumer inherits them: it cannot tell them from retries that are due, so it runs each of them once. But it
@@ -67,8 +63,6 @@ type inheritedTasks struct {
 	queue fifo
 	// bytes is the size of their bodies.
 	bytes int
-	// topPriority is the highest priority in the wave.
-	topPriority uint8
 
 	// running counts the workers that have an inherited task. hadLastTurn is true if one was the last to start.
 	running     int
@@ -108,11 +102,10 @@ func (in *intake) inheritedCount() int { return in.inherited.len() + in.shed.inh
 // isReadingAhead reports whether the window is open for the messages behind a wave.
 func (in *intake) isReadingAhead() bool { return in.wave.isArriving() || in.inheritedCount() > 0 }
 
-// followsWaves reports whether the topic's waiting retries come back as a wave, which the window can grow for.
+// followsWaves reports whether retries may wait in a consumer and come back as a wave, which the window can grow for.
 func (in *intake) followsWaves() bool {
 	p := in.policy
-	waitsElsewhere := p.DelayStep > 0 || p.Strategy == topology.Republish || p.Strategy == topology.DeadLetterLoop
-	return in.isAdaptive && !in.noBuffer && !waitsElsewhere && !p.Sequenced && !p.NeverGivesUp
+	return in.isAdaptive && !in.noBuffer && p.DelayStep == 0 && !p.Sequenced && !p.NeverGivesUp
 }
 
 // noteWave decides whether a new delivery is inherited. absence is its record, or the zero value.
@@ -138,11 +131,14 @@ func (in *intake) noteWave(t *task, a absence, now time.Time) {
 
 // mayReadPast reports whether other messages may overtake an inherited task.
 func (in *intake) mayReadPast(t *task) bool {
-	// A crash counts against all that was read, so stop at a message that shows one.
-	if in.paused || t.isExpedited() || in.policy.lostDeliveries(&t.Delivery) > 0 {
+	switch {
+	case in.paused, t.isExpedited():
 		return false
-	}
-	if in.readsAheadFreely() {
+	case t.Message.Priority > 0:
+		return false // the messages behind it may have a lower one
+	case in.policy.lostDeliveries(&t.Delivery) > 0:
+		return false // the next crash would count against all that was read
+	case in.readsAheadFreely():
 		return true
 	}
 
@@ -167,11 +163,6 @@ func (in *intake) risksLastRetries(t *task) bool {
 // addInherited takes an inherited task. If there is no room for its message, it is shed. That needs a requeue without a
 // count.
 func (in *intake) addInherited(t *task) {
-	if in.inheritedCount() == 0 {
-		in.inherited.topPriority = 0
-	}
-	in.inherited.topPriority = max(in.inherited.topPriority, t.Message.Priority)
-
 	lacksRoom := in.inherited.len() >= in.inheritedBatch() && in.isScarce(100)
 	mayShed := in.readsAheadFreely() && in.mayShed(t)
 	if lacksRoom && mayShed && in.release(t, t.Received.Add(min(in.policy.MaxUnacked, inheritedWait))) {
@@ -198,10 +189,9 @@ func (in *intake) isInheritedTurn() bool {
 	if h.len() == 0 || in.ready.len() == 0 {
 		return h.len() > 0
 	}
-	if priority := in.ready.first().Message.Priority; priority != h.topPriority {
-		return priority < h.topPriority
-	}
-	return !h.hadLastTurn && h.running < max(1, in.workers/inheritedShare)
+
+	isBelowShare := h.running < max(1, in.workers/inheritedShare)
+	return isBelowShare && !h.hadLastTurn && in.ready.first().Message.Priority == 0
 }
 
 // nextRefill returns when shed inherited tasks are next requeued to get their messages, or zero.

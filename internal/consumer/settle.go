@@ -159,7 +159,9 @@ func (c *Consumer) settle(t *task, a Action) bool {
 		verb = VerbAck
 	}
 	if err := t.session.settle(t, verb, a.After); err != nil {
-		c.scheduler.recordLoss(t, a, 0)
+		if a.Verb != VerbPublish { // its copy has the wait and the count
+			c.scheduler.recordLoss(t, a, 0)
+		}
 		c.drop(t, err)
 		return false
 	}

@@ -387,7 +387,7 @@ func (r *run) judgeFlow() {
 				}
 			}
 		}
-		if !succeeded && !r.hasKind(Defers) {
+		if !succeeded && !r.hasKind(Defers) && !r.keepsInheritedInPlace() {
 			retryTime = 0
 		}
 		// Divide the work by the workers of a single instance, which may have prefetched the message. Add one call, which
@@ -398,6 +398,14 @@ func (r *run) judgeFlow() {
 				e.id, waited, limit)
 		}
 	}
+}
+
+// keepsInheritedInPlace reports whether a deploy leaves the waiting retries too few retries to be overtaken. That
+// happens on a quorum queue before RabbitMQ 4.3, where the next handover would cost them one.
+func (r *run) keepsInheritedInPlace() bool {
+	const spareRetries = 3
+	countsShutdowns := r.Version != "" && r.broker.Counts().Shutdowns > 0
+	return countsShutdowns && r.shutdowns > 0 && r.maxRetries()-1 < spareRetries
 }
 
 // hasFixedWindow reports whether the topic is sequenced on RabbitMQ, where a consumer prefetches fixedWindow messages.

@@ -93,8 +93,10 @@ type Scale struct {
 	Counts                                    []int
 	// Backlog is a number of messages under which the window grows.
 	Backlog int
-	// Waiting is a number of retries that wait through a deploy or a lost connection.
-	Waiting int
+	// Waiting is a number of retries that wait through a deploy or a lost connection, and WaitingCall the time of each
+	// of their calls.
+	Waiting     int
+	WaitingCall time.Duration
 	// Tiers are the topic's retry delays. Lease is the time after which an unacked message can be redelivered: the
 	// lease on Redis, ack_wait on NATS, or the visibility timeout on SQS.
 	Tiers []time.Duration
@@ -115,6 +117,7 @@ func Simulated() Scale {
 		Counts:       []int{1, 5, 30, 100, 600},
 		Backlog:      3000,
 		Waiting:      3000,
+		WaitingCall:  100 * ms,
 		Tiers:        []time.Duration{5 * time.Second, 30 * time.Second, 2 * time.Minute},
 		Virtual:      true,
 	}
@@ -130,6 +133,7 @@ func Real() Scale {
 		Counts:       []int{1, 5, 30, 100},
 		Backlog:      2000,
 		Waiting:      1000,
+		WaitingCall:  ms,
 		Tiers:        []time.Duration{time.Second, 2 * time.Second},
 		Lease:        5 * time.Second,
 	}
@@ -197,8 +201,15 @@ func (s *Scenario) drawIncident(t *rapid.T, scale Scale) {
 	if s.Topic.Sequenced || s.maxRetries() == 0 {
 		return
 	}
+	s.Instances = pick(t, 1, s.Instances)
+	if s.Topic.QueueType == "quorum" && pick(t, true, true, false) {
+		s.Topic = redelivertest.Topic{
+			Broker: s.Topic.Broker, QueueType: "quorum", Strategy: "in_place",
+			MaxRetries: s.Topic.MaxRetries, Delays: scale.Tiers, VisibilityTimeout: scale.Lease,
+		}
+	}
 
-	if pick(t, true, false) {
+	if pick(t, true, false, false) {
 		outage := pick(t, scale.Outages...)
 		s.Faults = []Fault{{Kind: Outage, Duration: outage}}
 		s.Bursts = []Burst{{At: 100 * ms, N: 200 * s.Instances, Kind: Healthy, HandlerTime: ms}}
@@ -211,11 +222,12 @@ func (s *Scenario) drawIncident(t *rapid.T, scale Scale) {
 
 	// The faults come after the first calls, and before the longest delay ends.
 	delay := slices.Max(scale.Delays)
-	s.Bursts = []Burst{{N: scale.Waiting, Kind: Asks, Times: 2, Delay: delay, HandlerTime: pick(t, ms, 20*ms)}}
+	s.Bursts = []Burst{{N: scale.Waiting, Kind: Asks, Times: 2, Delay: delay, HandlerTime: scale.WaitingCall}}
 	s.Faults = nil
+	kind := pick(t, Deploy, Disconnect)
 	for i := range pick[time.Duration](t, 1, 3) {
 		at := delay / 5 * (i + 1)
-		s.Faults = append(s.Faults, Fault{At: at, Kind: pick(t, Deploy, Disconnect)})
+		s.Faults = append(s.Faults, Fault{At: at, Kind: kind})
 		s.Bursts = append(s.Bursts, Burst{At: at + time.Second, N: 1, Kind: Healthy, HandlerTime: ms})
 	}
 }

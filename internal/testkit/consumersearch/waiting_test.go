@@ -200,6 +200,16 @@ func TestLostConnectionsSpendNoRetryOfMessagesWithoutBodies(t *testing.T) {
 	}
 }
 
+// The consumer waits for the part of the delay that exceeds the loop's.
+func TestALostConnectionKeepsTheWaitBeforeALoop(t *testing.T) {
+	t.Parallel()
+	scene := onRabbitMQ(3, 5*time.Second)["4.3"]
+	scene.Topic.Strategy = "dead_letter_loop"
+	scene.Bursts = []Burst{{N: 1, Kind: Asks, Times: 2, Delay: 15 * time.Minute, HandlerTime: ms}}
+	scene.Faults = []Fault{{At: 3 * time.Minute, Kind: Disconnect}}
+	mustPass(t, scene)
+}
+
 func TestAStrayAckDoesNotEndAnOutage(t *testing.T) {
 	t.Parallel()
 	const s, m = time.Second, time.Minute
