@@ -160,20 +160,21 @@ func (in *intake) applyAbsence(t *task, now time.Time) absence {
 		return absence{}
 	}
 
-	// Deliveries beyond our own losses are another instance's. It cannot have finished a retry within its delay.
+	// Deliveries beyond our own losses are another instance's. It cannot have finished a retry within a delay.
 	p := in.policy
 	ours := int64(t.session.number) - int64(a.session)
 	if a.cause == leftByLoss {
 		ours = max(ours, 1) // a lease can end without its session
 	}
-	if now.Sub(time.Unix(0, a.leftAt)) < p.delay(int(a.retries), 0) {
+	due := time.Unix(0, a.due)
+	if due.After(now) || now.Sub(time.Unix(0, a.leftAt)) < p.delay(int(a.retries), 0) {
 		ours *= maxLossCost
 	}
 	t.excused = max(0, min(int64(a.excused)+min(added, ours), p.spareDeliveries()))
 	t.wasAttempted = t.wasAttempted || a.wasAttempted
 	t.setRetries(max(p.RetryCount(&t.Delivery), min(int(a.retries), p.MaxRetries)))
 
-	if due := time.Unix(0, a.due); added <= ours && due.After(now) {
+	if added <= ours && due.After(now) {
 		t.Due = due
 		t.isResumed = true
 	}

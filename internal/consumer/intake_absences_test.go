@@ -23,7 +23,8 @@ func TestWhatALostDeliveryKeeps(t *testing.T) {
 		"a loss that counted twice":      {losses: 1, count: 3, wantRetries: 2, keepsWait: true},
 		"losses while it was in transit": {losses: 4, count: 5, wantRetries: 2, keepsWait: true},
 		"a loss that was not counted":    {losses: 1, count: 1, wantRetries: 2, keepsWait: true},
-		"another instance has tried it":  {after: 2 * time.Minute, losses: 1, count: 3, wantRetries: 3},
+		"another instance has tried it":  {after: wait, losses: 1, count: 3, wantRetries: 3},
+		"other instances have tried it":  {losses: 1, count: 5, wantRetries: 4},
 		"the delivery limit wins":        {losses: 18, count: 19, wantRetries: 9, keepsWait: true},
 		"a replay of the same message":   {losses: 1, count: 0, wantRetries: 0},
 	} {

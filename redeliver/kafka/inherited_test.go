@@ -22,7 +22,7 @@ func TestHealthyRecordsOvertakeInheritedRetries(t *testing.T) {
 	var isQuick atomic.Bool
 	next := f.consume(redeliver.Config{}, func(ctx context.Context, m *redeliver.Message) redeliver.Outcome {
 		if m.RetryCount > 0 && !isQuick.Load() {
-			time.Sleep(100 * time.Millisecond)
+			time.Sleep(500 * time.Millisecond)
 		}
 		return f.handle(ctx, m)
 	})

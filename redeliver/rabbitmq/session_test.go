@@ -16,6 +16,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -101,6 +102,7 @@ func TestLostConnectionCosts(t *testing.T) {
 	w.publish(ids(20)...)
 	first := g.next(t)
 	w.waitDepth("orders", 14) // the first one came alone, and five after it
+	conformance.WaitForStats(t, l, func(s redeliver.Stats) bool { return s.Prefetched == 5 })
 	w.closeConnections()
 	l.await(redeliver.EventConnected, 2)
 	first.answer <- redeliver.Ack()

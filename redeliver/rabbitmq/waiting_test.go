@@ -15,6 +15,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -97,6 +98,8 @@ func TestLostConnectionsSpendNoRetry(t *testing.T) {
 				s.Retry.Delays = []time.Duration{10 * time.Minute}
 			})
 			w.publish(ids(tt.messages)...)
+			proxy := tcpproxy.New(t, w.broker.Address(), nil)
+			w.via = proxy.Rewrite(w.url())
 
 			// Each message fails until its last attempt, and only its first delay is long.
 			var mu sync.Mutex
@@ -124,7 +127,7 @@ func TestLostConnectionsSpendNoRetry(t *testing.T) {
 				w.awaitStats(c, func(s redeliver.Stats) bool { return int(s.Reconnects) == loss && s.Held == tt.messages })
 				t.Logf("%d messages wait after %s", tt.messages, time.Since(startedAt))
 				if loss < tt.losses {
-					w.closeConnections()
+					proxy.Cut()
 				}
 			}
 			if handled := int(c.Stats().Handled); handled != tt.messages {

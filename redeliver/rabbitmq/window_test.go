@@ -14,6 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
@@ -54,6 +55,8 @@ func TestLostConnectionWithManyChannels(t *testing.T) {
 	const messages = 1000
 	w := newWorld(t)
 	w.publish(ids(messages)...)
+	proxy := tcpproxy.New(t, w.broker.Address(), nil)
+	w.via = proxy.Rewrite(w.url())
 	var cut atomic.Bool
 	l := w.consume(redeliver.Config{}, func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
 		if !cut.Load() {
@@ -66,7 +69,7 @@ func TestLostConnectionWithManyChannels(t *testing.T) {
 	})
 	l.await(redeliver.EventRetried, messages)
 	cut.Store(true)
-	w.closeConnections()
+	proxy.Cut()
 	l.await(redeliver.EventConnected, 2)
 	testkit.WaitFor(t, func() (bool, string) { return l.Stats().Held == messages, "not all messages have returned" })
 	actOnListed(t, l, retrying.Retry)
