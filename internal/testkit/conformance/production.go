@@ -19,6 +19,7 @@ func productionScenes() []scene {
 	return []scene{
 		{name: "failing messages keep nobody back", skip: cannotAccumulateRetries, run: healthyAmongFailing},
 		{name: "an outage spends few retries", configure: lengthenDelays, run: outage},
+		{name: "a stray ack ends no outage", skip: needsRetries, configure: allowOneRetry, run: strayAck},
 		{
 			name: "a restart dead-letters no unhandled message",
 			skip: func(v variant) bool { return v.deadLetterVia == "" }, configure: disableRetries, run: restart,
@@ -101,6 +102,52 @@ func rejectsInARow(w *world) {
 	w.t.Logf("all were handled in %s", elapsed)
 	if w.Exact() && elapsed > 0 {
 		w.t.Errorf("the healthy message was handled after %s", elapsed)
+	}
+}
+
+func allowOneRetry(s *rmqtopology.Spec) {
+	s.Retry.MaxRetries = 1
+	s.Retry.Delays = []time.Duration{time.Second}
+}
+
+// strayAck checks that the ack of an ignored event costs only a few of the last attempts that wait in an outage.
+func strayAck(w *world) {
+	const messages, maxCost, steadyAcks = 150, 3, 64
+	var hasAcked, isUp atomic.Bool
+	var cost atomic.Int64
+	c := w.Consume(redeliver.Config{},
+		redeliver.HandlerFunc(func(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+			if strings.Contains(string(m.Body), "ignored") || isUp.Load() {
+				hasAcked.Store(true)
+				return redeliver.Ack()
+			}
+			if m.LastAttempt && hasAcked.Load() {
+				cost.Add(1)
+			}
+			return redeliver.Retry(errBoom)
+		}))
+	until := func(isDone func(redeliver.Stats) bool) {
+		w.Until(func() (bool, string) { return isDone(c.Stats()), fmt.Sprintf("%+v", c.Stats()) })
+	}
+
+	for i := range messages {
+		w.publish(story{id: strconv.Itoa(i)})
+	}
+	until(func(s redeliver.Stats) bool { return s.Retried == messages })
+
+	w.publish(story{id: "ignored"})
+	until(func(redeliver.Stats) bool {
+		return cost.Load() > 0 && strings.Contains(fmt.Sprint(c.Health().Reasons), "slowed down")
+	})
+
+	isUp.Store(true)
+	w.Publish(slices.Repeat([]redeliver.Message{{Body: []byte("new")}}, steadyAcks)...)
+	until(func(s redeliver.Stats) bool { return s.Acked+s.DeadLettered == messages+1+steadyAcks })
+	w.closeAndCheckEmpty(c)
+
+	w.t.Logf("the stray ack cost %d of %d last attempts", cost.Load(), messages)
+	if cost.Load() > maxCost {
+		w.t.Errorf("the stray ack cost %d last attempts, want at most %d", cost.Load(), maxCost)
 	}
 }
 
