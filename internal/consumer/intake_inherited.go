@@ -30,17 +30,16 @@ const (
 // wave detects a long run of redeliveries.
 type wave struct {
 	length int
-	// arrivedAt is the wave's latest delivery. It is zero unless a wave is arriving.
+	// arrivedAt is the wave's latest delivery that the consumer reads past. It is zero unless a wave is arriving.
 	arrivedAt time.Time
 }
 
 func (w *wave) isArriving() bool { return !w.arrivedAt.IsZero() }
 
-func (w *wave) extend(now time.Time) {
+// extend notes a redelivery, and reports whether it is part of a wave.
+func (w *wave) extend() bool {
 	w.length = min(w.length+1, maxWaveLength)
-	if w.length > waveLength {
-		w.arrivedAt = now
-	}
+	return w.length > waveLength
 }
 
 // interrupt notes n deliveries that are no part of a wave.
@@ -114,18 +113,23 @@ func (in *intake) noteWave(t *task, a absence, now time.Time) {
 		return
 	}
 
+	isInWave := false
 	switch {
 	case a.isInherited && a.cause == leftByRequeue:
 		in.inherited.away--
 		t.isInherited = true
 	case a.cause == leftByLoss:
-		in.wave.extend(now)
+		isInWave = in.wave.extend()
 		t.isInherited = a.isInherited
 	case t.Message.Redelivered && !t.wasAttempted:
-		in.wave.extend(now)
-		t.isInherited = in.wave.isArriving()
+		isInWave = in.wave.extend()
+		t.isInherited = isInWave
 	default:
 		in.wave.interrupt(1)
+	}
+
+	if isInWave && (t.isResumed || in.mayReadPast(t)) {
+		in.wave.arrivedAt = now
 	}
 }
 
@@ -134,6 +138,8 @@ func (in *intake) mayReadPast(t *task) bool {
 	switch {
 	case in.paused, t.isExpedited():
 		return false
+	case in.batchWait > 0:
+		return false // a batch of failing retries would fail the new messages in it
 	case t.Message.Priority > 0:
 		return false // the messages behind it may have a lower one
 	case in.policy.lostDeliveries(&t.Delivery) > 0:

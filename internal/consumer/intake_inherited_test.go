@@ -103,6 +103,35 @@ func TestInheritedRetriesKeepTheirShareUnderABacklog(t *testing.T) {
 	}
 }
 
+func TestBatchesDoNotMixInheritedRetriesWithNewMessages(t *testing.T) {
+	t.Parallel()
+	in := &testScheduler().in
+	in.requeuesFreely = true
+	in.batchWait = redeliver.DefaultBatchWait
+
+	if in.mayReadPast(testTask(0)) {
+		t.Error("a new message may overtake the retries, and fail in their batch")
+	}
+}
+
+func TestTheListOfRetriesCountsThoseItLacks(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		fail := func(context.Context, *redeliver.Message) redeliver.Outcome {
+			time.Sleep(100 * time.Millisecond)
+			return redeliver.RetryAfter(10*time.Minute, errBoom)
+		}
+		r := run(t, setup{broker: requeuedBacklog(1000, 0), handler: fail})
+
+		pass(2050 * time.Millisecond)
+		queue, listed := r.Failing()
+		if queue.Total != 1000-redeliver.DefaultWorkers || queue.Unlisted != queue.Total-len(listed) {
+			t.Errorf("%d are listed: %+v", len(listed), queue)
+		}
+		r.mustStop(t)
+	})
+}
+
 func TestAPauseRequeuesWhatWasReadAhead(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

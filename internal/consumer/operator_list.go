@@ -52,7 +52,8 @@ func (c *Consumer) FailingAfter(after string) (retrying.Queue, []retrying.Messag
 // compareHandles orders the handles of one engine by their numbers.
 func compareHandles(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) }
 
-// describeQueue describes the queue. Unlisted counts the departures that have no record.
+// describeQueue describes the queue. Unlisted counts the departures that have no record, and the inherited tasks. Some
+// of those may never have failed, so an operator must not act on them.
 func (c *Consumer) describeQueue() retrying.Queue {
 	departures, unrecorded := c.failures.waiting(c.clock.Now())
 	load := c.scheduler.load()
@@ -66,7 +67,7 @@ func (c *Consumer) describeQueue() retrying.Queue {
 	full, _ := c.scheduler.describeFull(c.cfg.MaxHeld, c.fullRemedy())
 	return retrying.Queue{
 		Broker: c.manifest.Broker, VHost: c.manifest.VHost, Topic: c.manifest.Topic, Queue: c.queue.Name,
-		Unlisted: unrecorded, AcceptsActions: c.cfg.ActionToken != nil,
+		Unlisted: unrecorded + load.inherited, AcceptsActions: c.cfg.ActionToken != nil,
 		Unsettled: unsettled, Delivered: c.counters.delivered.Load(), Full: full, Group: c.queue.Reader(),
 		Policy: c.policy().description,
 	}

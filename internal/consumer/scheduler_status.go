@@ -12,6 +12,8 @@ import (
 // inherited tasks.
 type load struct {
 	held, deferred, blocking, queued, postponed, busy int
+	// inherited counts the inherited tasks, with or without their messages.
+	inherited int
 	// bodySize is the recent average.
 	bodySize    int
 	shedBytes   int
@@ -26,7 +28,7 @@ func (q *scheduler) load() load {
 		held: q.in.held.len() + q.in.shed.len(), deferred: q.in.held.deferred, blocking: q.in.held.blocking,
 		postponed: postponed, shedBytes: q.in.shed.bodyBytes,
 		queued: q.in.ready.len() + postponed + len(q.in.suspects.waiting), busy: q.in.busy,
-		bodySize: q.in.bodySize, runsSuspect: q.in.suspects.running != nil,
+		bodySize: q.in.bodySize, runsSuspect: q.in.suspects.running != nil, inherited: q.in.inheritedCount(),
 	}
 }
 

@@ -159,7 +159,8 @@ func (s *retryScan[M]) omitted() int {
 func (s *retryScan[M]) allNotes(r transfer.Report) []string {
 	notes := s.unknown.notes()
 	if n := s.unlisted; n > 0 && s.needsReplicas {
-		notes = append(notes, fmt.Sprintf("not scanned: %s beyond the size of the instances' lists.", MessageCount(n)))
+		notes = append(notes, fmt.Sprintf("not scanned: %s beyond the size of the instances' lists, "+
+			"or not tried yet since a deploy.", MessageCount(n)))
 	}
 	if s.unknown.isSearchPartial {
 		notes = append(notes, "instances report no bodies or headers, so the search covered their retries' ids and errors.")

@@ -38,8 +38,8 @@ type Queue struct {
 	Group string `json:"consumer_group,omitempty"`
 	// Policy describes the retry policy in use.
 	Policy string `json:"retry_policy,omitempty"`
-	// Total counts the failing messages. Unlisted of them are missing from the report, because its size is limited or
-	// because of NeedsToken.
+	// Total counts the failing messages. Unlisted of them are missing from the report, because its size is limited,
+	// because of NeedsToken, or because another instance has requeued them and this one has not tried them yet.
 	Total    int `json:"total"`
 	Unlisted int `json:"unlisted,omitempty"`
 	// Next is set if the queue has another page. Unlisted then includes the later pages, and never the earlier ones.
