@@ -199,10 +199,13 @@ func (s *session) awaitFullWindow() int {
 	defer s.mu.Unlock()
 
 	wait := min(fillWait+time.Duration(s.roundTrip.Load()), maxFillWait)
-	for startedAt := time.Now(); !s.mayReplace() && time.Since(startedAt) < wait; {
-		s.mu.Unlock()
-		time.Sleep(fillCheckInterval)
-		s.mu.Lock()
+	tagBefore := s.lastTag
+	s.fillFor(wait)
+
+	// A crowded channel delivers too slowly to fill a wide window in that time. Wait longer if its pace will do.
+	expected := (s.lastTag - tagBefore) * uint64(maxFillWait/wait) //nolint:gosec // positive
+	if s.isSlowedByChannel() && expected >= uint64(s.prefetch) {   //nolint:gosec // positive
+		s.fillFor(maxFillWait - wait)
 	}
 
 	// After a backlog, light traffic of healthy messages would neither fill the window nor leave the queue quiet.
@@ -217,6 +220,15 @@ func (s *session) awaitFullWindow() int {
 		s.isBoosted = s.window.Boost > 0
 	}
 	return prefetch
+}
+
+// fillFor waits until the consumer may be replaced, for at most the given time. s.mu is held, and released meanwhile.
+func (s *session) fillFor(wait time.Duration) {
+	for startedAt := time.Now(); !s.mayReplace() && time.Since(startedAt) < wait; {
+		s.mu.Unlock()
+		time.Sleep(fillCheckInterval)
+		s.mu.Lock()
+	}
 }
 
 // replaceConsumer starts the next consumer, and then cancels the present one. In the other order, RabbitMQ would delete

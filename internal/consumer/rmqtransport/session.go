@@ -151,7 +151,10 @@ func (s *session) receive(d *consumer.Delivery) (*amqp091.Delivery, error) {
 		s.broker.nodeLostAt.Store(0)
 	}
 	c.acks.deliver(d)
-	s.unlockAndResize(false)
+
+	// Steady traffic changes no window, and a crowded channel is too slow to fill one by itself.
+	mustLeaveChannel := s.window != nil && s.isSlowedByChannel() && !d.Received.Before(s.nextFillAt)
+	s.unlockAndResize(mustLeaveChannel)
 	return delivery, nil
 }
 
