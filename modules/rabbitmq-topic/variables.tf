@@ -44,7 +44,7 @@ variable "paused" {
 }
 
 variable "dead_letter_via" {
-  description = "publish records the error in each dead letter, and reject does not. A new topic gets publish, and an existing one keeps its value."
+  description = "publish records the error in each dead letter, and reject does not. Defaults to publish, or to reject with adopt_existing."
   type        = string
   default     = null
 }

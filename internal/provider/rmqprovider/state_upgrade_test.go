@@ -17,8 +17,8 @@ import (
 const stateVHost = "redeliver-state-vhost"
 
 // TestStatesOfEarlierVersions has the provider read the states that its earlier versions wrote, all of their resources,
-// and finds nothing to change. Every directory below testdata/state is one version, with a configuration and the state that
-// was applied from it; none of them is ever changed.
+// and changes only the default of dead_letter_via. Every directory below testdata/state is one version, with a
+// configuration and the state that was applied from it; none of them is ever changed.
 func TestStatesOfEarlierVersions(t *testing.T) {
 	b := setup(t)
 	b.vhost = stateVHost
@@ -45,6 +45,7 @@ func TestStatesOfEarlierVersions(t *testing.T) {
 		now.Apply()
 		then := b.commandLine(config)
 		then.Write("terraform.tfstate", state)
+		tftest.Expect(t, then.Apply(), "dead_letter_via", "0 added, 2 changed, 0 destroyed")
 		tftest.Expect(t, then.Plan("-detailed-exitcode"), "No changes")
 		now.Apply("-destroy")
 	}

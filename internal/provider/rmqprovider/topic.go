@@ -273,7 +273,6 @@ func (m *topicModel) referencedQueues(ctx context.Context) []string {
 }
 
 func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	r.Runtime.PassOn(ctx, req, resp)
 	var state topicModel
 	resp.Diagnostics.Append(tfutil.Applied(ctx, req.State, req.Private).Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {

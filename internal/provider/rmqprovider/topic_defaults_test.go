@@ -96,38 +96,30 @@ func checkRecordsErrors(t *testing.T, attribute string) {
 	}
 }
 
-func TestTopicKeepsDeadLetterVia(t *testing.T) {
+func TestDeadLetterViaFollowsTheConfiguration(t *testing.T) {
 	b := setup(t)
 	c := b.commandLine(b.provider + shortest)
 	c.Apply()
-
-	// An imported topic has no value, like one from before the default.
-	c.Must("state", "rm", ordersAddress)
-	c.Must("import", ordersAddress, b.idIn("orders"))
-	c.Apply()
-	c.expectVia("")
 	manifest := c.ordersManifest()
 
-	c.Must("plan", "-replace="+ordersAddress, "-out=saved")
-	c.Must("apply", "saved")
-	if got := c.ordersManifest(); got != manifest {
-		t.Errorf("a replacement has changed the manifest from\n%s\nto\n%s", manifest, got)
-	}
-
-	c.Edit("# more", `retry = { max_retries = 2 } # more`)
-	c.Apply()
-	c.expectVia("")
-
-	c.Must("taint", ordersAddress)
-	c.Apply()
+	c.Must("state", "rm", ordersAddress)
+	c.Must("import", ordersAddress, b.idIn("orders"))
 	c.expectVia("publish")
 
-	c.Edit("# more", "\ndead_letter_via = \"reject\"")
+	// The first update after an import also sets the delays, which the broker does not show.
 	c.Apply()
-	c.Edit(`dead_letter_via = "reject"`, "")
-	tftest.Expect(t, c.Plan(), "No changes")
-	c.Apply("-replace=" + ordersAddress)
-	c.expectVia("reject")
+
+	for attribute, want := range map[string]string{`dead_letter_via = "reject"`: "reject", "adopt_existing = true": ""} {
+		c.Edit("# more", attribute)
+		tftest.Expect(t, c.Apply(), "0 added, 1 changed, 0 destroyed")
+		c.expectVia(want)
+
+		c.Edit(attribute, "# more")
+		tftest.Expect(t, c.Apply(), "with other permissions", "0 added, 1 changed, 0 destroyed")
+		if got := c.ordersManifest(); got != manifest {
+			t.Errorf("after the removal of %s, the manifest is\n%s\nwant\n%s", attribute, got, manifest)
+		}
+	}
 }
 
 func TestDeadLetterViaYieldsToOtherAttributes(t *testing.T) {

@@ -61,6 +61,8 @@ func (r *topicResource) importAttributes(
 			state.DeadLetterQueue = types.StringValue(q.Name)
 		}
 	}
+	state.DeadLetterVia = state.deadLetterViaOrDefault() // the broker does not show how consumers dead-letter
+
 	spec, _ := state.workQueueSpec(ctx)
 	spec.QueueType = "" // a type that the convention lacks stays null, and shows as drift
 	state.setSettings(ctx, spec, spec.WithLiveArguments(live.Arguments))

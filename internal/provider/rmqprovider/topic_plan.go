@@ -66,7 +66,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 	}
 	defaultVia := plan.defaultSettingsVia(ctx)
 	identityKnown := r.beginPlan(ctx, &config.partModel, plan, orNil(state), defaultVia, resp)
-	r.planDeadLetterVia(ctx, p, resp)
+	plan.DeadLetterVia = plan.deadLetterViaOrDefault()
 	spec, specKnown := plan.spec(ctx, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return

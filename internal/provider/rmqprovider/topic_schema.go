@@ -75,9 +75,9 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 				Validators: tfutil.OneOf([]rmqtopology.DeadLetterVia{rmqtopology.ViaReject, rmqtopology.ViaPublish}),
 				MarkdownDescription: "How a message that failed permanently reaches the dead-letter queue: `publish` (the " +
 					"consumer publishes it with cause, error, attempts and time, or rejects it if it may not write) or " +
-					"`reject` (the broker moves it, and the error is only logged). A new topic of the convention " +
-					"`redeliver` gets `publish`, unless it sets `adopt_existing`; null means `reject`, but the strategies " +
-					"`republish` and `dead_letter_loop` and the convention `queuey` always publish. " + tfutil.KeptDescription,
+					"`reject` (the broker moves it, and the error is only logged). Defaults to `publish` under the " +
+					"convention `redeliver`, unless the topic sets `adopt_existing`. Otherwise it is null, which means " +
+					"`reject`, but the strategies `republish` and `dead_letter_loop` and the convention `queuey` always publish.",
 			},
 			"park": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: tfutil.OneOf([]topology.ParkMode{topology.ParkReject, topology.ParkPublish}),

@@ -42,11 +42,7 @@ func TestTopicIsProvisionedWithItsLadderAndFailureQueues(t *testing.T) {
 				"queues/%s/orders-hold-30s", "queues/%s/orders-hold-120s", "exchanges/%s/orders-retry", "bindings/%s/e/amq.topic/q/orders"),
 		},
 		tfsteps.Unchanged(config),
-		// The broker does not show how consumers dead-letter.
-		resource.TestStep{
-			ResourceName: topic, ImportState: true, ImportStateVerify: true,
-			ImportStateVerifyIgnore: []string{"dead_letter_via", "manifest"},
-		},
+		resource.TestStep{ResourceName: topic, ImportState: true, ImportStateVerify: true},
 		resource.TestStep{ResourceName: "redeliver_rabbitmq_hold_ladder.orders", ImportState: true, ImportStateVerify: true},
 	)
 	b.mustHave()

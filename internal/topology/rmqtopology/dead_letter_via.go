@@ -14,9 +14,9 @@ const (
 	ViaPublish DeadLetterVia = "publish"
 )
 
-// NewDeadLetterVia returns the default for a new topic. It is "" under other libraries' conventions, whose tools may
+// DefaultDeadLetterVia returns the convention's default. It is "" under other libraries' conventions, whose tools may
 // expect the broker's x-death header.
-func (id Identity) NewDeadLetterVia() DeadLetterVia {
+func (id Identity) DefaultDeadLetterVia() DeadLetterVia {
 	if id.Convention.OrDefault() == topology.Redeliver {
 		return ViaPublish
 	}

@@ -1,0 +1,53 @@
+package compat_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
+)
+
+// defaultedAttributes are the attributes that differ if a release lacked today's defaults, by resource type. None of
+// them describes a queue.
+var defaultedAttributes = map[string][]string{
+	"redeliver_rabbitmq_topic": {"dead_letter_via", "manifest"},
+}
+
+// applyRabbitMQDefaults applies today's defaults to the state of a release that lacked them. That may only update
+// resources in place, and only in [defaultedAttributes].
+func (r release) applyRabbitMQDefaults(t *testing.T, c *tftest.CLI) {
+	t.Helper()
+	if r.since(r959184a0) {
+		return
+	}
+
+	c.Plan("-out=defaults")
+	var plan struct {
+		Resources []struct {
+			Address, Type string
+			Change        struct {
+				Actions       []string
+				Before, After map[string]json.RawMessage
+			}
+		} `json:"resource_changes"`
+	}
+	testkit.Must(t, json.Unmarshal([]byte(c.Must("show", "-json", "defaults")), &plan))
+
+	for _, resource := range plan.Resources {
+		change := resource.Change
+		if slices.Contains(change.Actions, "create") || slices.Contains(change.Actions, "delete") {
+			r.broken(t, "today's defaults plan %q for %s", change.Actions, resource.Address)
+		}
+
+		for name, before := range change.Before {
+			isDefaulted := slices.Contains(defaultedAttributes[resource.Type], name)
+			if !isDefaulted && !bytes.Equal(before, change.After[name]) {
+				r.broken(t, "today's defaults change %s of %s from %s to %s", name, resource.Address, before, change.After[name])
+			}
+		}
+	}
+	c.Must("apply", "defaults")
+}
