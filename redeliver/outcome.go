@@ -101,7 +101,7 @@ func DeferFor(delay time.Duration) Outcome {
 
 // Park reports that the message is unreadable, for example because its body does not decode or its version is unknown.
 // It goes to the parked queue if the topic has one and the manifest says park = "publish". Otherwise it is
-// dead-lettered, as with [Reject].
+// dead-lettered, as with [Reject]. On RabbitMQ, it is also dead-lettered if the consumer may not write to that queue.
 func Park(err error) Outcome { return Outcome{kind: OutcomePark, err: err} }
 
 // Kind says which outcome it is.

@@ -18,7 +18,7 @@ type Stats struct {
 	// Deferred counts the Defer outcomes.
 	Deferred uint64
 	// DeadLettered counts the messages sent to the dead-letter queue for any reason. It includes parked ones if the
-	// manifest says park = "reject".
+	// manifest says park = "reject", or if a consumer on RabbitMQ may not write to the parked queue.
 	DeadLettered uint64
 	// Parked counts the messages sent to the parked queue.
 	Parked uint64

@@ -251,12 +251,16 @@ func (p *Policy) Hop(f Facts, remaining time.Duration) Action {
 // ErrNoRejectCopy says that a copy cannot be published by the route that a reject takes.
 var ErrNoRejectCopy = errors.New("the copy cannot be published by the dead-letter route")
 
+// ErrMayNotPark says that the consumer may not publish to the parked queue of a topic that has a dead-letter queue.
+var ErrMayNotPark = errors.New("the consumer may not publish to the parked queue")
+
 // maxCopyTries is how many attempts to publish a copy may fail before the message is left to the redrive policy.
 const maxCopyTries = 50
 
 // DecideUnpublished returns the next action for a message whose copy could not be published.
 //
 //   - If the copy was for a hold queue, the message waits its delay in place, and then goes to a handler.
+//   - A message that the consumer may not park fails permanently, as it does without a parked queue.
 //   - A retry of dead_letter_loop that cannot or may not be published is rejected into the loop if the queue
 //     dead-letters at least once. Otherwise it waits in place, because a reject without a route is dropped.
 //   - If the copy replaces a reject, and its route is missing or refuses it, the message waits until a copy is
@@ -279,6 +283,8 @@ func (p *Policy) DecideUnpublished(f Facts, a Action, publishErr error) Action {
 	// A copy that records the error is worth waiting for, unless it is forbidden or blocked.
 	isCopyOptional := p.copiesReject(a) && (!p.PublishFinal || errors.Is(publishErr, ErrNoRejectCopy))
 	switch {
+	case errors.Is(publishErr, ErrMayNotPark):
+		return p.finalAction(a.Cause, a.Reason)
 	case p.RejectTarget != nil && a.Target == p.RejectTarget && a.Fate == FateRetried &&
 		(isUnpublishable || errors.Is(publishErr, ErrNoRejectCopy)):
 		a.Verb, a.Target, a.Hold = VerbDeadLetter, nil, 0

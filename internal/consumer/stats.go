@@ -198,7 +198,7 @@ func (c *Consumer) noteHandedBack(t *task, reason error) {
 // noteUnpublished counts, logs and emits an event for a message whose copy could not be published to a hold,
 // dead-letter or parked queue.
 func (c *Consumer) noteUnpublished(t *task, a, next Action, err error) {
-	if errors.Is(err, ErrNoRejectCopy) { // the message continues without a copy
+	if errors.Is(err, ErrNoRejectCopy) || errors.Is(err, ErrMayNotPark) { // the message continues without this copy
 		return
 	}
 	attrs := messageAttrs(t, "target", a.Target.Name, "delay", next.Hold, "error", err, "reason", a.Reason)

@@ -41,6 +41,9 @@ type Broker struct {
 	Capabilities func(Manifest, Role) Capabilities
 	// Limits returns the work queue's limits.
 	Limits func(Manifest) Limits
+	// UpgradeSteps, if set, says in sentences what to do if read-only consumers of an earlier release work with the
+	// manifest before, and not with the manifest after.
+	UpgradeSteps func(before, after Manifest) []string
 	// Schedule adapts retry delays to the broker, or rejects delays that it does not support.
 	Schedule func([]time.Duration) ([]time.Duration, error)
 	// Grant returns the permissions that a role needs on a topic.

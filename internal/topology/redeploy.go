@@ -32,6 +32,8 @@ type Redeploy struct {
 	Steps []string
 	// Pause is set if the new manifest pauses the topic.
 	Pause []string
+	// NeedsUpgrade is true if Steps has those of [Broker.UpgradeSteps].
+	NeedsUpgrade bool
 }
 
 // Advice gives the reasons and the steps, one sentence per line.
@@ -76,6 +78,12 @@ func (b Brokers) RedeployFor(c Rollout) Redeploy {
 		r.Steps = append(r.Steps, "Check the consumers' write permissions before you redeploy, with `redeliver permissions`.")
 	}
 
+	if steps := b.upgradeSteps(c); len(steps) > 0 {
+		r.Title += ", and upgraded first if they are read-only"
+		r.Steps = append(r.Steps, steps...)
+		r.NeedsUpgrade = true
+	}
+
 	isSameTopic := b.Location(c.Before) == b.Location(c.After) && c.Before.Topic == c.After.Topic
 	if isSameTopic && !b.retiresWorkQueue(c) {
 		r.Steps = append(r.Steps, "Consumers that follow their manifest need only the new manifest.")
@@ -84,6 +92,14 @@ func (b Brokers) RedeployFor(c Rollout) Redeploy {
 		r.Pause = b.PauseEffects(c.LiveAfter)
 	}
 	return r
+}
+
+func (b Brokers) upgradeSteps(c Rollout) []string {
+	broker, _ := b.Find(c.After.Broker) // a decoded manifest has a known broker
+	if broker.UpgradeSteps == nil || c.Before.Broker != c.After.Broker {
+		return nil
+	}
+	return broker.UpgradeSteps(c.Before, c.After)
 }
 
 // RetiredSteps says how to leave a queue that a rename has retired.

@@ -50,7 +50,7 @@ variable "dead_letter_via" {
 }
 
 variable "parked_queue" {
-  description = "Whether unreadable messages get their own queue instead of the dead-letter queue. Needs write permission."
+  description = "Whether unreadable messages get their own queue instead of the dead-letter queue. A consumer without write permission dead-letters them."
   type        = bool
   default     = false
   nullable    = false

@@ -60,7 +60,7 @@ func TestLeastPrivilege(t *testing.T) {
 func TestBindErrors(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	parks := newWorld(t, parking)
+	parks := newWorld(t, parking, withoutDeadLetterQueue)
 	nobody, nobodyPass := rmqtest.User(t, w.broker, w.vhost, "^$", "^$", "^$")
 	other, otherPass := rmqtest.User(t, w.broker, w.vhost, ".*", ".*", "^other$")
 	early, earlyPass := rmqtest.User(t, w.broker, w.vhost, "^$", "^$", "^absent$") // its permissions came before the queue

@@ -17,13 +17,14 @@
 //
 // # Permissions
 //
-// A consumer declares nothing, and needs read permission on the work queue. With dead_letter_via = "publish", which new
-// topics have, it records errors in dead letters if it may write to their exchange: configure "^$", write
-// "^orders-retry$", read "^orders$". Otherwise it logs one warning, and rejects messages without their error.
+// A consumer declares nothing, and needs read permission on the work queue. With dead_letter_via = "publish", which is
+// the default, it records errors in dead letters if it may write to their exchange: configure "^$", write
+// "^orders-retry$", read "^orders$". Otherwise it logs one warning, and rejects messages without their error. Parking
+// needs the same permission. Without it, the consumer logs one warning, and dead-letters unreadable messages.
 //
-// [Open] checks that the consumer may write if it cannot do without. This applies to park = "publish", to the
-// strategies republish, hybrid and dead_letter_loop, and to dead_letter_via = "publish" under the conventions queuey
-// and custom. The provider function build_permissions returns what a manifest needs.
+// [Open] checks that the consumer may write if it cannot do without. This applies to the strategies republish, hybrid
+// and dead_letter_loop, to dead_letter_via = "publish" under the conventions queuey and custom, and to park = "publish"
+// without a dead-letter queue. The provider function build_permissions returns what a manifest needs.
 //
 // A queue without at-least-once dead-lettering, such as a classic queue, drops a rejected message if its dead-letter
 // route is broken. With the role confirming_consumer, the consumer publishes a confirmed copy instead.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
@@ -49,23 +49,66 @@ func TestParkedQueueMissing(t *testing.T) {
 	}
 }
 
-// TestParkPermissionRevoked: a refused publish closes the publisher's channel
-// and touches neither the consumer nor the message.
+// TestParkWithoutWritePermission: the consumer starts, dead-letters unreadable messages, and says so once.
+func TestParkWithoutWritePermission(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string]func(*rmqtopology.Spec){
+		"by default":       func(s *rmqtopology.Spec) { s.Park, s.DeadLetterVia = "", rmqtopology.ViaPublish },
+		"rejecting others": func(s *rmqtopology.Spec) { s.DeadLetterVia = rmqtopology.ViaReject },
+		"sequenced":        func(s *rmqtopology.Spec) { s.Sequenced = true },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t, parking, change)
+			w.user, w.pass = rmqtest.User(t, w.broker, w.vhost, "^$", "^$", "^orders$")
+			l := w.consume(redeliver.Config{}, parkAll)
+
+			ids := []string{"a", "b", "c", "d", "e"}
+			w.publish(ids...)
+			l.await(redeliver.EventDeadLettered, len(ids))
+			l.mustStop()
+
+			w.drained("orders-dlq", ids...)
+			w.waitDepth("orders-parked", 0)
+			w.waitDepth("orders", 0)
+			if s := l.Stats(); s.Parked != 0 || s.SetAsideFailed != 0 || s.SessionsLost != 0 {
+				t.Errorf("%+v", s)
+			}
+			if log := l.log.String(); strings.Count(log, mayNotPark) != 1 || strings.Contains(log, "level=ERROR") {
+				t.Errorf("the log is:\n%s", log)
+			}
+		})
+	}
+}
+
+const mayNotPark = "may not publish to the parked queue"
+
+// TestParkPermissionRevoked: a running consumer that loses the permission dead-letters unreadable messages too.
 func TestParkPermissionRevoked(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, parking)
 	l := w.consume(redeliver.Config{}, parkAll)
-	permit := func(write string) {
-		t.Helper()
-		status, answer := rmqtest.Request(t, w.broker, http.MethodPut, "/api/permissions/"+w.vhost+"/"+w.user,
-			map[string]string{"configure": "^$", "write": write, "read": "^orders$"})
-		if status >= 300 {
-			t.Fatalf("changing permissions: %d %s", status, answer)
-		}
+
+	// Permissions are cached for each channel, but this consumer has opened none for the parked queue yet.
+	w.permit("^$", "^orders$")
+	w.publish("without")
+	w.drained("orders-dlq", "without")
+	l.mustStop()
+
+	if n := strings.Count(l.log.String(), mayNotPark); n != 1 {
+		t.Errorf("the log says so %d times", n)
 	}
+}
+
+// TestParkPermissionRevokedWithoutDeadLetterQueue: the message is kept, because a reject would discard it.
+func TestParkPermissionRevokedWithoutDeadLetterQueue(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, parking, withoutDeadLetterQueue)
+	l := w.consume(redeliver.Config{}, parkAll)
+
 	w.publish("before")
 	l.await(redeliver.EventParked, 1)
-	permit("^$")
+	w.permit("^$", "^orders$")
 	w.closeConnections() // permissions are cached for each channel
 	l.await(redeliver.EventConnected, 2)
 	w.publish("without")
@@ -73,7 +116,7 @@ func TestParkPermissionRevoked(t *testing.T) {
 	if text := failed[len(failed)-1].Err.Error(); !strings.Contains(text, "403 ACCESS_REFUSED") {
 		t.Errorf("the failure reads %q", text)
 	}
-	permit("^orders-retry$")
+	w.permit("^orders-retry$", "^orders$")
 	testkit.WaitFor(t, func() (bool, string) {
 		parked := l.of(redeliver.EventParked)
 		done := slices.ContainsFunc(parked, func(e redeliver.Event) bool { return e.Message.ID == "without" })
@@ -92,6 +135,8 @@ func TestParkPermissionRevoked(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 }
+
+func withoutDeadLetterQueue(s *rmqtopology.Spec) { s.AllowMessageLoss = true }
 
 // TestParkedCopy: a copy is the message, minus what belonged to its delivery.
 func TestParkedCopy(t *testing.T) {

@@ -16,7 +16,6 @@ resource "redeliver_rabbitmq_topic" "orders" {
   dead_letter_queue = redeliver_rabbitmq_dead_letter_queue.orders.name
   parked_queue      = redeliver_rabbitmq_parked_queue.orders.name
   hold_queues       = redeliver_rabbitmq_hold_ladder.orders.queues
-  park              = "publish"
   retry             = { strategy = "hybrid", max_retries = 10, give_up_after = "1d" }
   bindings          = [{ exchange = "amq.topic", routing_key = "order.*" }]
   extra_arguments   = { "x-queue-leader-locator" = "balanced" }

@@ -42,6 +42,8 @@ type Config struct {
 	RejectKeepsKey bool
 	// RejectFallback, if set, is another route to RejectQueue, for a copy that reaches no queue.
 	RejectFallback *topology.ManifestTarget
+	// OptionalParkedQueue, if set, is a parked queue that the consumer can do without if it may not write to it.
+	OptionalParkedQueue string
 	// Headers are the manifest's header names. The error text in these headers is truncated if a republished message
 	// would not fit a frame.
 	Headers topology.Headers

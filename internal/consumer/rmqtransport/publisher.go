@@ -40,6 +40,9 @@ type Publisher struct {
 	// fallbackRefusedAt is when the broker last refused a copy by Config.RejectFallback, in nanoseconds since 1970.
 	fallbackRefusedAt atomic.Int64
 	warnOfFallback    sync.Once
+	// parkRefusedAt is when the broker last refused a publish to Config.OptionalParkedQueue, in nanoseconds since 1970.
+	parkRefusedAt       atomic.Int64
+	warnOfParkForbidden sync.Once
 }
 
 // NewPublisher makes a publisher. It connects when it is first used.
@@ -65,6 +68,9 @@ func (p *Publisher) Check(ctx context.Context, targets []*topology.ManifestTarge
 		err := p.out.Probe(probeCtx, target.Exchange)
 		cancel()
 		switch {
+		case errors.Is(err, amqp.ErrForbidden) && target.Name == p.broker.cfg.OptionalParkedQueue:
+			p.pauseParking(target, err)
+			delete(checkedExchanges, target.Exchange) // another target may need it
 		case errors.Is(err, amqp.ErrNoExchange), errors.Is(err, amqp.ErrForbidden):
 			return p.broker.publishError(target, err)
 		case errors.Is(err, redeliver.ErrCredentials):
@@ -79,11 +85,14 @@ func (p *Publisher) Check(ctx context.Context, targets []*topology.ManifestTarge
 
 // Publish implements consumer.Publisher.
 func (p *Publisher) Publish(c consumer.Copy, done func(error)) {
-	if c.Target.Name == p.broker.cfg.RejectQueue {
+	switch c.Target.Name {
+	case p.broker.cfg.RejectQueue:
 		p.publishAsReject(c, done)
-		return
+	case p.broker.cfg.OptionalParkedQueue:
+		p.park(c, done)
+	default:
+		p.publish(p.out.Publish, c.Target, copyOf(c), done)
 	}
-	p.publish(p.out.Publish, c.Target, copyOf(c), done)
 }
 
 type sendFunc func(exchange, key string, msg amqp091.Publishing, done func(error))

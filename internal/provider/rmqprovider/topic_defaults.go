@@ -5,6 +5,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // deadLetterViaOrDefault returns dead_letter_via, or its default if the configuration omits it. The model must have its
@@ -26,4 +27,11 @@ func (m *topicModel) deadLetterViaOrDefault() types.String {
 		return types.StringUnknown()
 	}
 	return tfutil.OptionalText(string(via))
+}
+
+// awaitsParkDefault reports whether the default of park depends on acknowledge_warnings, and that is unknown.
+func (m *topicModel) awaitsParkDefault() bool {
+	needsDefault := m.Park.IsNull() && !m.ParkedQueue.IsNull()
+	publishes := m.DeadLetterVia.ValueString() == string(rmqtopology.ViaPublish)
+	return needsDefault && publishes && !tfutil.FullyKnown(m.AcknowledgeWarnings)
 }

@@ -2,6 +2,7 @@ package rmqprovider_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -46,6 +47,15 @@ func (c *commandLine) expectVia(want string) {
 // failOrders rejects n new messages as a user with this write permission. It returns the dead letters and the log.
 func (b *bundle) failOrders(manifestText, write string, n int) ([]amqp091.Delivery, string) {
 	b.t.Helper()
+	return b.endOrders(manifestText, write, redeliver.Reject(fmt.Errorf("card %d is declined", 7)), n, "orders-dlq")
+}
+
+// endOrders gives n new messages an outcome as a user with this write permission, and expects them all in one queue. It
+// returns that queue's messages and the log.
+func (b *bundle) endOrders(
+	manifestText, write string, outcome redeliver.Outcome, n int, queue string,
+) ([]amqp091.Delivery, string) {
+	b.t.Helper()
 	manifest, err := redeliver.ParseManifest([]byte(manifestText))
 	testkit.Must(b.t, err)
 
@@ -53,9 +63,7 @@ func (b *bundle) failOrders(manifestText, write string, n int) ([]amqp091.Delive
 	user, password := rmqtest.User(b.t, b.broker, b.vhost, "^$", write, "^orders$")
 	consumer, err := rabbitmq.Open(b.t.Context(), rabbitmq.Config{
 		URL: b.broker.AMQPURLAs(b.vhost, user, password), Manifest: manifest,
-		Handler: redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {
-			return redeliver.Reject(fmt.Errorf("card %d is declined", 7))
-		}),
+		Handler: redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome { return outcome }),
 		Consumer: redeliver.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))},
 	})
 	testkit.Must(b.t, err)
@@ -63,10 +71,10 @@ func (b *bundle) failOrders(manifestText, write string, n int) ([]amqp091.Delive
 	go func() { done <- consumer.Run(b.t.Context()) }()
 
 	rmqtest.Fill(b.t, b.broker, b.vhost, "orders", make([]amqp091.Publishing, n)...)
-	rmqtest.WaitDepth(b.t, b.broker, b.vhost, "orders-dlq", n)
+	rmqtest.WaitDepth(b.t, b.broker, b.vhost, queue, n)
 	testkit.Must(b.t, consumer.Close())
 	testkit.Must(b.t, <-done)
-	return rmqtest.Drain(b.t, b.broker, b.vhost, "orders-dlq"), log.String()
+	return rmqtest.Drain(b.t, b.broker, b.vhost, queue), log.String()
 }
 
 func TestNewTopicRecordsErrors(t *testing.T) {
@@ -157,4 +165,70 @@ resource "terraform_data" "name" {
 		c.Apply()
 		c.expectVia("")
 	})
+}
+
+// expectParkedIn parks five messages as a user with this write permission, and counts them on the broker. It returns
+// the consumer's log.
+func (b *bundle) expectParkedIn(queue, manifest, write string) string {
+	b.t.Helper()
+	messages, log := b.endOrders(manifest, write, redeliver.Park(errors.New("version 9")), 5, queue)
+	if len(messages) != 5 {
+		b.t.Errorf("%s has %d of 5 unreadable messages", queue, len(messages))
+	}
+
+	for _, other := range []string{"orders", "orders-dlq", "orders-parked"} {
+		rmqtest.WaitDepth(b.t, b.broker, b.vhost, other, 0)
+	}
+	return log
+}
+
+func TestParkFollowsDeadLetterVia(t *testing.T) {
+	const acknowledgement = `acknowledge_warnings = ["unused_parked_queue"]`
+	b := setup(t)
+	c := b.commandLine(b.provider + orders("# more"))
+	tftest.ExpectNot(t, c.Apply(), "Nothing is parked")
+	b.expectParkedIn("orders-parked", c.ordersManifest(), "^orders-retry$")
+
+	log := b.expectParkedIn("orders-dlq", c.ordersManifest(), "^$")
+	if strings.Count(log, "may not publish to the parked queue") != 1 {
+		t.Errorf("with read permission alone, the log is:\n%s", log)
+	}
+
+	c.Edit("# more", acknowledgement)
+	tftest.ExpectNot(t, c.Apply(), "Nothing is parked")
+	b.expectParkedIn("orders-dlq", c.ordersManifest(), "^orders-retry$")
+
+	c.Edit(acknowledgement, `dead_letter_via = "reject"`)
+	tftest.Expect(t, c.Apply(), "Nothing is parked")
+	b.expectParkedIn("orders-dlq", c.ordersManifest(), "^orders-retry$")
+}
+
+func TestParkWaitsForUnknownAcknowledgements(t *testing.T) {
+	b := setup(t)
+	c := b.commandLine(b.provider + orders("acknowledge_warnings = [terraform_data.name.output]") + `
+resource "terraform_data" "name" { input = "unused_parked_queue" }`)
+	c.Apply()
+
+	if park := c.State()[ordersAddress].Values["park"]; park != "reject" {
+		t.Errorf("park is %v", park)
+	}
+}
+
+func TestModuleParks(t *testing.T) {
+	b := setup(t)
+	c := b.commandLine(b.block("") + `
+module "orders" {
+  source       = "./topic"
+  name         = "orders"
+  vhost        = "` + b.vhost + `"
+  parked_queue = true
+}
+output "manifest" { value = module.orders.manifest }`)
+	c.Copy("../../../modules/rabbitmq-topic", "topic")
+	c.Must("get")
+	tftest.ExpectNot(t, c.Apply(), "Warning:")
+
+	manifest := c.Must("output", "-raw", "manifest")
+	b.expectParkedIn("orders-parked", manifest, "^orders-retry$")
+	b.expectParkedIn("orders-dlq", manifest, "^$")
 }

@@ -160,7 +160,7 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec rm
 	known = known && !diags.HasError() && tfutil.AllKnown([]attr.Value{
 		m.QueueType, m.DeadLetterQueue, m.ParkedQueue, m.HoldQueues, m.Retry, m.Sequenced, m.SequenceShards, m.Park,
 		m.DeadLetterVia, m.DeliveryLimit, m.MaxPriority, m.AllowMessageLoss, m.Bindings,
-	})
+	}) && !m.awaitsParkDefault()
 	if !known {
 		diags = &diag.Diagnostics{}
 	}
@@ -173,6 +173,8 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec rm
 		DeliveryLimit: int(m.DeliveryLimit.ValueInt64()), MaxPriority: m.maxPriority(),
 		Extra: map[topology.Role]topology.Arguments{topology.RoleWork: extra},
 	}
+	spec.IsParkedQueueUnused = slices.Contains(m.acknowledged(ctx), rmqplan.WarningUnusedParkedQueue)
+
 	var refs []rmqtopology.HoldRef
 	for i, ref := range m.holdRefs(ctx) {
 		delay, err := topology.ParseDuration(ref.Delay.ValueString())

@@ -225,6 +225,7 @@ resource "redeliver_rabbitmq_topic" "orders" {
   name              = "orders"
   dead_letter_queue = "invoices-dlq"
   parked_queue      = "the-parking-lot"
+  park              = "reject"
   retry             = { delays = ["5s"] }
   # acknowledge_warnings = ["foreign_dead_end", "unused_parked_queue"]
 }
@@ -251,7 +252,7 @@ func TestRetryPolicyDefaultsAndUnset(t *testing.T) {
 	config := func(more string) string {
 		return b.provider + losing(strings.Replace(orders(more), `["5s", "30s", "2m"]`, `["5s"]`, 1))
 	}
-	c := b.commandLine(config(`retry = { strategy = "hybrid", max_retries = 3, hold_from = "5s", give_up_after = "1d", jitter = 0 }` + "\npark = \"publish\""))
+	c := b.commandLine(config(`retry = { strategy = "hybrid", max_retries = 3, hold_from = "5s", give_up_after = "1d", jitter = 0 }` + "\npark = \"reject\""))
 	c.Apply()
 	values := c.State()["redeliver_rabbitmq_topic.orders"].Values
 	if got := fmt.Sprint(values["retry"]); got != "map[delay_max:<nil> delay_min:<nil> delays:[5s] give_up_after:1d hold_from:5s jitter:0 last_delay_repeats:<nil> max_retries:3 strategy:hybrid]" {
@@ -265,7 +266,7 @@ func TestRetryPolicyDefaultsAndUnset(t *testing.T) {
 	if got := fmt.Sprint(values["retry"]); got != "map[delay_max:<nil> delay_min:<nil> delays:[5s] give_up_after:<nil> hold_from:<nil> jitter:0.2 last_delay_repeats:<nil> max_retries:10 strategy:in_place]" {
 		t.Errorf("retry is %s", got)
 	}
-	if values["park"] != "reject" {
+	if values["park"] != "publish" {
 		t.Errorf("park is %v", values["park"])
 	}
 	tftest.Expect(t, c.Plan(), "No changes")

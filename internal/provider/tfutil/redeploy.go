@@ -56,7 +56,7 @@ func WarnOfRedeploy(
 	})
 
 	// An import guesses the settings that only consumers use, so a difference in those is no change.
-	isGuess := r.Order == topology.RedeployAfterApply && WasImported(ctx, private)
+	isGuess := r.Order == topology.RedeployAfterApply && !r.NeedsUpgrade && WasImported(ctx, private)
 	if r.Order != topology.RedeployNotNeeded && !isGuess {
 		diags.AddWarning(r.Title, r.Advice()+subject)
 	}

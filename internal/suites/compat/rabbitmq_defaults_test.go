@@ -6,14 +6,17 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/rabbitmq/amqp091-go"
+
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // defaultedAttributes are the attributes that differ if a release lacked today's defaults, by resource type. None of
 // them describes a queue.
 var defaultedAttributes = map[string][]string{
-	"redeliver_rabbitmq_topic": {"dead_letter_via", "manifest"},
+	"redeliver_rabbitmq_topic": {"dead_letter_via", "park", "manifest"},
 }
 
 // applyRabbitMQDefaults applies today's defaults to the state of a release that lacked them. That may only update
@@ -50,4 +53,34 @@ func (r release) applyRabbitMQDefaults(t *testing.T, c *tftest.CLI) {
 		}
 	}
 	c.Must("apply", "defaults")
+}
+
+// TestUnusedParkedQueue upgrades topics whose parked queue got no message. Only the topic that has not acknowledged
+// that begins to park, and its queues keep their messages.
+func TestUnusedParkedQueue(t *testing.T) {
+	t.Parallel()
+	const r, name, vhost = r959184a0, "rabbitmq-parked", "compat-959184a0-parked"
+	broker := rmqtest.Shared(t)
+	env := reach(t, broker, vhost)
+	r.newWorkspace(t, name, env).Apply()
+
+	queues := []string{"orders", "orders-dlq", "orders-parked"}
+	for _, queue := range queues {
+		rmqtest.Fill(t, broker, vhost, queue, make([]amqp091.Publishing, 3)...)
+	}
+
+	state := string(read(t, r.fixture(name, "state.json")))
+	rejecting := r.newWorkspace(t, name, env)
+	rejecting.Write("terraform.tfstate", state)
+	rejecting.Edit("acknowledge_warnings =", "park = \"reject\"\nacknowledge_warnings =")
+	tftest.Expect(t, rejecting.Plan(), "No changes")
+
+	c := r.newWorkspace(t, name, env)
+	c.Write("terraform.tfstate", state)
+	tftest.Expect(t, c.Apply(), `all["orders"] will be updated in-place`, `"reject" -> "publish"`,
+		"Upgrade it first", "0 added, 1 changed, 0 destroyed")
+	tftest.Expect(t, c.Plan(), "No changes")
+	for _, queue := range queues {
+		rmqtest.WaitDepth(t, broker, vhost, queue, 3)
+	}
 }

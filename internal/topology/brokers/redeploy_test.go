@@ -131,3 +131,36 @@ func TestRedeployAtAnotherEndpoint(t *testing.T) {
 		t.Errorf("another account: %+v", got)
 	}
 }
+
+// A read-only consumer of an earlier release does not start with a manifest that parks.
+func TestRedeployWhenParkingBegins(t *testing.T) {
+	t.Parallel()
+	manifest := func(strategy topology.Strategy, park topology.ParkMode) topology.Manifest {
+		t.Helper()
+		m, err := rmqtopology.Spec{
+			Identity: rmqtopology.Identity{Topic: "orders"}, DeadLetterQueue: "dead", DeadLetterVia: rmqtopology.ViaPublish,
+			ParkedQueue: "parked", Park: park, HoldDelays: []time.Duration{time.Minute},
+			Retry: topology.RetryPolicy{Strategy: strategy, MaxRetries: 1},
+		}.Manifest()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return m
+	}
+	rejects := manifest(topology.InPlace, topology.ParkReject)
+	parks := manifest(topology.InPlace, "")
+
+	got := All.Redeploy(rejects, parks)
+	if !strings.Contains(got.Title, "read-only") || !strings.Contains(got.Advice(), `or set park = "reject"`) {
+		t.Errorf("got %+v", got)
+	}
+
+	for name, change := range map[string][2]topology.Manifest{
+		"parking ends":           {parks, rejects},
+		"consumers write anyway": {manifest(topology.Hybrid, topology.ParkReject), manifest(topology.Hybrid, "")},
+	} {
+		if got := All.Redeploy(change[0], change[1]); strings.Contains(got.Title+got.Advice(), "read-only") {
+			t.Errorf("%s: got %+v", name, got)
+		}
+	}
+}

@@ -24,8 +24,9 @@ var Broker = topology.Broker{
 		}
 		return limits
 	},
-	Schedule: func(delays []time.Duration) ([]time.Duration, error) { return delays, nil },
-	AddGrant: addGrant,
+	Schedule:     func(delays []time.Duration) ([]time.Duration, error) { return delays, nil },
+	AddGrant:     addGrant,
+	UpgradeSteps: upgradeSteps,
 	Grant: func(m topology.Manifest, role topology.AccessRole) (topology.Grant, error) {
 		permissions, err := Permissions(m, role)
 		return topology.Grant{PermissionSet: FitPermissions(permissions)}, err

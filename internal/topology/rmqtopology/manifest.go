@@ -1,8 +1,6 @@
 package rmqtopology
 
 import (
-	"cmp"
-
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -74,13 +72,4 @@ func (s Spec) Manifest() (topology.Manifest, error) {
 	}
 	m.Fingerprint = m.Digest()
 	return m, nil
-}
-
-// parkMode returns how a message is parked. Republishing consumers have write permission anyway, so they always publish
-// to the parked queue if there is one.
-func (s Spec) parkMode() topology.ParkMode {
-	if s.Retry.StrategyOrDefault() == topology.Republish && s.ParkedQueue != "" {
-		return topology.ParkPublish
-	}
-	return cmp.Or(s.Park, topology.ParkReject)
 }

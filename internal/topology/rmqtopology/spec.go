@@ -47,8 +47,12 @@ type Spec struct {
 	// means a single work queue. [topology.Shove] requires shards.
 	SequenceShards int
 	// Park says how a message is parked if retries wait in place, that is, unacked in the consumer. "" is
-	// [topology.ParkReject]. [topology.Republish] always publishes to the parked queue if there is one.
+	// [topology.ParkPublish] if the topic has a parked queue and uses [ViaPublish], and otherwise [topology.ParkReject].
+	// [topology.Republish] always publishes to the parked queue if there is one.
 	Park topology.ParkMode
+	// IsParkedQueueUnused says that the parked queue is for other applications. Park then defaults to
+	// [topology.ParkReject].
+	IsParkedQueueUnused bool
 	// DeadLetterVia says how a message that failed permanently reaches the dead-letter queue; "" leaves it to the
 	// strategy and the convention.
 	DeadLetterVia DeadLetterVia
