@@ -230,6 +230,7 @@ func (x *call) try(req *http.Request, endpointIndex int) (*response, error) {
 		c.cfg.Logf(x.ctx, "RabbitMQ did not answer", fields)
 		return nil, err
 	}
+	c.silence.end()
 	x.mayHaveReachedBroker = x.mayHaveReachedBroker || result.status >= http.StatusInternalServerError
 	result.endpoint = endpointIndex
 	fields["status"] = result.status

@@ -30,6 +30,7 @@ type Client struct {
 	discovery       amqpDiscovery // used if amqp is nil
 	currentEndpoint atomic.Int64  // the endpoint that answered last
 	majority        majorityCheck
+	silence         silence
 	requests        atomic.Int64
 
 	bindingListFails atomic.Bool

@@ -21,9 +21,11 @@ const (
 )
 
 // retry sends the request until an endpoint gives a final response. It works in rounds over all endpoints, starting
-// with the one that answered last, with a pause between rounds.
+// with the one that answered last, with a pause between rounds. During a lasting [silence], one round without an answer
+// ends the call.
 func (x *call) retry(req *http.Request) (*response, error) {
 	c := x.client
+	start := time.Now()
 	for round := 0; ; round++ {
 		// Authorize in every round, because a token may expire between retries.
 		if err := c.cfg.authorize(req.Header); err != nil {
@@ -36,8 +38,15 @@ func (x *call) retry(req *http.Request) (*response, error) {
 			return outcome.response, nil
 		case x.ctx.Err() != nil:
 			return nil, x.newError(req, 0, x.ctx.Err())
-		case round >= c.cfg.MaxRetries, x.triesOnce, outcome.isPermanent, wait > maxRetryAfter:
+		case x.triesOnce, outcome.isPermanent, wait > maxRetryAfter:
 			return nil, x.finalError(outcome, round+1, wait)
+		case round >= c.cfg.MaxRetries:
+			if outcome.response == nil && x.endpoint == anyEndpoint {
+				c.silence.noteFailure(start)
+			}
+			return nil, x.finalError(outcome, round+1, wait)
+		case round == 0 && c.silence.isLasting(c.restartTimeout):
+			return nil, x.finalError(outcome, 1, wait)
 		}
 		wait = max(wait, backoff(round))
 		if deadline, ok := x.ctx.Deadline(); ok && time.Until(deadline) < wait {
