@@ -63,7 +63,7 @@ func (b *bundle) endOrders(
 	user, password := rmqtest.User(b.t, b.broker, b.vhost, "^$", write, "^orders$")
 	consumer, err := rabbitmq.Open(b.t.Context(), rabbitmq.Config{
 		URL: b.broker.AMQPURLAs(b.vhost, user, password), Manifest: manifest,
-		Handler: redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome { return outcome }),
+		Handler:  redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome { return outcome }),
 		Consumer: redeliver.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))},
 	})
 	testkit.Must(b.t, err)

@@ -252,7 +252,8 @@ func TestRetryPolicyDefaultsAndUnset(t *testing.T) {
 	config := func(more string) string {
 		return b.provider + losing(strings.Replace(orders(more), `["5s", "30s", "2m"]`, `["5s"]`, 1))
 	}
-	c := b.commandLine(config(`retry = { strategy = "hybrid", max_retries = 3, hold_from = "5s", give_up_after = "1d", jitter = 0 }` + "\npark = \"reject\""))
+	const retry = `retry = { strategy = "hybrid", max_retries = 3, hold_from = "5s", give_up_after = "1d", jitter = 0 }`
+	c := b.commandLine(config(retry + "\npark = \"reject\""))
 	c.Apply()
 	values := c.State()["redeliver_rabbitmq_topic.orders"].Values
 	if got := fmt.Sprint(values["retry"]); got != "map[delay_max:<nil> delay_min:<nil> delays:[5s] give_up_after:1d hold_from:5s jitter:0 last_delay_repeats:<nil> max_retries:3 strategy:hybrid]" {
