@@ -80,10 +80,14 @@ type Finding struct {
 	Difference Difference
 	// IsProvisional is true if a resource that Terraform has not planned yet may remove the finding.
 	IsProvisional bool
+	// IsHazard is true if a strict plan for RabbitMQ fails for this warning.
+	IsHazard bool
+	// OnceKey, unless it is "", makes a plan for RabbitMQ report the finding once, although several resources find it.
+	OnceKey string
 
 	Rule Rule
 	// Key tells the findings of one rule apart, such as by a policy's name, and Setting those of one key, such as by
-	// "max-length=10". Both may be "". A plan for RabbitMQ reports each key once, although several resources find it.
+	// "max-length=10". Both may be "".
 	Key, Setting string
 }
 
@@ -93,9 +97,15 @@ func (f Finding) At(attribute string) Finding {
 	return f
 }
 
-// Once returns the finding with a key.
+// Once returns the finding with a [Finding.OnceKey].
 func (f Finding) Once(key string) Finding {
-	f.Key = key
+	f.OnceKey = key
+	return f
+}
+
+// Named returns the finding with the rule by which users acknowledge it.
+func (f Finding) Named(rule Rule) Finding {
+	f.Rule = rule
 	return f
 }
 

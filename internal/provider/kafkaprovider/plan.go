@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -60,7 +61,9 @@ func (rt *runtime) Compute(ctx context.Context, e edit, known bool, diags *diag.
 		m.Partitions = e.State.shared().Partitions
 	}
 	if state, ok := e.State.(*topicModel); ok {
-		tfutil.WarnOfUnusedLadder(topic.Name, topic.Retry, state.HoldQueues, topic.HoldQueues, diags)
+		for _, f := range tfutil.UnusedLadder(topic.Name, topic.Retry, state.HoldQueues, topic.HoldQueues) {
+			diags.AddAttributeWarning(path.Root(f.Attribute), f.Title, f.Effect)
+		}
 	}
 	e.Plan.applyDefaults(ctx)
 	desired := e.Plan.desiredState(ctx, diags)

@@ -21,12 +21,14 @@ func (m *bindingResourceModel) destination() rmqchange.Object {
 	}
 }
 
-// goesWithBusyTopic reports whether the plan that destroys a binding also destroys its destination, which is guarded
-// and gets messages.
-func (r *bindingResource) goesWithBusyTopic(
-	ctx context.Context, state *bindingResourceModel, req resource.ModifyPlanRequest,
-) bool {
-	queue := state.destination()
+// goesWithGuardedTopic reports whether the plan also deletes the binding's destination, which is guarded. For a destroy,
+// that queue must get messages too.
+func (r *bindingResource) goesWithGuardedTopic(ctx context.Context, e bindingEdit, req resource.ModifyPlanRequest) bool {
+	queue := e.state.destination()
+	if e.plan != nil {
+		return len(r.Runtime.GuardedDeletes(queue.Key())) > 0
+	}
+
 	client, err := r.Runtime.ClientForChecks()
 	if err != nil {
 		return false

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -20,116 +19,155 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-func (r *bindingResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	config, plan, state := tfutil.PlanModels[bindingResourceModel](ctx, req, &resp.Diagnostics)
+// bindingEdit is what one plan does to a binding. plan is nil for a destroy, and state is nil for a create.
+type bindingEdit struct {
+	plan, state *bindingResourceModel
+	// isSecondPlan marks the create half of a replacement.
+	isSecondPlan bool
+}
+
+func (r *bindingResource) ModifyPlan(
+	ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse,
+) {
+	e := r.resolve(ctx, req, resp)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	if plan == nil {
-		r.Runtime.Claim(state.objects(), nil, false, &resp.Diagnostics)
-		names := []string{state.Source.ValueString(), state.Destination.ValueString()}
-		r.Runtime.WarnOfFinishedRenames(ctx, state.VHost.ValueString(), names, nil, &resp.Diagnostics)
-		setFlag(ctx, resp.Private, guardedKey, r.goesWithBusyTopic(ctx, state, req), &resp.Diagnostics)
-		return
+
+	g := r.Runtime.Gatherer()
+	facts := gatherBinding(ctx, g, e)
+
+	r.Runtime.Report(ctx, &resp.Diagnostics, rmqchange.Verdict{Gaps: g.Gaps, Findings: facts.Judge()})
+	if e.state != nil {
+		setFlag(ctx, resp.Private, guardedKey, r.goesWithGuardedTopic(ctx, e, req), &resp.Diagnostics)
 	}
-	isReplacement := state == nil && tfutil.IsReplacementCreate(ctx, req.Private)
-	tfutil.StoreDeleteAnyway(ctx, resp.Private, types.BoolNull(), &resp.Diagnostics)
+}
+
+func (r *bindingResource) resolve(
+	ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse,
+) bindingEdit {
+	diags := &resp.Diagnostics
+	config, plan, state := tfutil.PlanModels[bindingResourceModel](ctx, req, diags)
+	e := bindingEdit{plan: plan, state: state, isSecondPlan: state == nil && tfutil.IsReplacementCreate(ctx, req.Private)}
+	if plan == nil || diags.HasError() {
+		return e
+	}
+
+	tfutil.StoreDeleteAnyway(ctx, resp.Private, types.BoolNull(), diags)
 	b, argsKnown, err := plan.binding()
 	if err != nil {
-		resp.Diagnostics.AddAttributeError(path.Root("arguments"), "Invalid arguments", topology.Sentence(err))
-		return
+		diags.AddAttributeError(path.Root("arguments"), "Invalid arguments", topology.Sentence(err))
+		return e
 	}
-	plan.VHost = r.Runtime.PlannedVHost(config.VHost, cmp.Or(state, &bindingResourceModel{}).VHost, &resp.Diagnostics)
+
+	r.Runtime.RefuseUnconfigured(diags)
+	plan.VHost = r.Runtime.PlannedVHost(config.VHost, cmp.Or(state, &bindingResourceModel{}).VHost)
 	if state != nil {
 		r.Runtime.ReplaceChanged(resp, "vhost", state.VHost, plan.VHost)
-		movesWithTopic := len(r.Runtime.GuardedDeletes(state.destination().Key())) > 0
-		setFlag(ctx, resp.Private, guardedKey, movesWithTopic, &resp.Diagnostics)
 	}
-	plan.ID, plan.Migrating = types.StringUnknown(), types.BoolNull()
+
+	plan.ID = types.StringUnknown()
+	plan.Migrating = types.BoolNull()
 	if argsKnown &&
 		tfutil.AllKnown([]attr.Value{plan.VHost, plan.Source, plan.Destination, plan.DestinationType, plan.RoutingKey}) {
 		plan.ID = types.StringValue(rmqchange.BindingID(plan.VHost.ValueString(), b))
-		r.Runtime.RoutingOf(plan.VHost.ValueString()).Plan(routes.VHost{Bindings: []rmqtopology.Binding{b}})
-		claimBindingsTo(r.Runtime, plan.VHost.ValueString(), b, tfutil.Uses, &resp.Diagnostics)
-		if !isReplacement {
-			r.check(ctx, plan, state, b, &resp.Diagnostics)
-		}
 	}
-	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
+	diags.Append(resp.Plan.Set(ctx, plan)...)
+	return e
 }
 
-// check refuses a binding that apply would refuse.
-func (r *bindingResource) check(ctx context.Context, plan, state *bindingResourceModel, b rmqtopology.Binding, diags *diag.Diagnostics) {
+func gatherBinding(ctx context.Context, g *rmqchange.Gatherer, e bindingEdit) (f rmqplan.OwnBinding) {
+	plan, state := e.plan, e.state
+	if plan == nil {
+		f.VHost = state.VHost.ValueString()
+		f.Conflict = g.Claim(state.objects(), nil, false)
+		names := []string{state.Source.ValueString(), state.Destination.ValueString()}
+		f.FinishedRenames = g.FinishedRenames(ctx, f.VHost, names, nil)
+		return f
+	}
+	if plan.ID.IsUnknown() {
+		return f
+	}
+
+	b, _, _ := plan.binding()
+	f.Binding = b
+	f.Existing = existing(g, plan.VHost.ValueString(), bindingTypeName, plan.ID.ValueString(), plan.AdoptExisting)
+	g.RoutingOf(f.VHost).Plan(routes.VHost{Bindings: []rmqtopology.Binding{b}})
+	f.SharedDestination = g.ClaimBindingsTo(f.VHost, b, tfutil.Uses)
+	if e.isSecondPlan {
+		return f
+	}
+
 	var oldObjects []rmqchange.Object
 	if state != nil {
 		oldObjects = state.objects()
 	}
-	vhost, bindings := plan.VHost.ValueString(), []rmqtopology.Binding{b}
-	if !r.Runtime.Claim(oldObjects, plan.objects(), plan.AdoptExisting.ValueBool(), diags) {
+	if f.Conflict = g.Claim(oldObjects, plan.objects(), f.Adopt); f.Conflict.Name != "" {
+		return f
+	}
+	if slices.Equal(oldObjects, plan.objects()) {
+		f.IsRemovedByQueue = g.Claims.Has(oldObjects[0].Key(), rmqchange.RenamesFrom)
+		return f
+	}
+
+	source := rmqchange.Object{Kind: rmqtopology.BindingToExchange, VHost: f.VHost, Name: b.Source}
+	f.Ends = slices.Concat(
+		g.BindingEnd(ctx, "source", source, state != nil), g.BindingEnd(ctx, "destination", plan.destination(), state != nil),
+	)
+	f.Renames, f.Denied = g.ObstaclesTo(ctx, f.VHost, []rmqtopology.Binding{b})
+
+	if state == nil || !state.VHost.Equal(plan.VHost) {
+		gatherNewBinding(ctx, g, plan.objects()[0].Key(), &f)
+	} else {
+		gatherRebinding(ctx, g, state, &f)
+	}
+	return f
+}
+
+// gatherNewBinding reads whether a binding exists, and who has it.
+func gatherNewBinding(ctx context.Context, g *rmqchange.Gatherer, key string, f *rmqplan.OwnBinding) {
+	view, ok := g.CheckedView()
+	if !ok {
 		return
 	}
-	isUnchanged := slices.Equal(oldObjects, plan.objects())
-	if !isUnchanged {
-		source := rmqchange.Object{Kind: rmqtopology.BindingToExchange, VHost: vhost, Name: b.Source}
-		destination := rmqchange.Object{Kind: b.DestinationType, VHost: vhost, Name: b.Destination}
-		r.Runtime.ReportMissing(ctx, path.Root("source"), source, state != nil, diags)
-		r.Runtime.ReportMissing(ctx, path.Root("destination"), destination, state != nil, diags)
-		r.Runtime.CheckNewBindings(ctx, vhost, bindings, diags)
-	}
+	f.Duplicating = g.Duplicates(ctx, f.VHost, []rmqtopology.Binding{f.Binding}, nil, false)
+
 	switch {
-	case isUnchanged:
-		isRemoved := r.Runtime.Claims.Has(oldObjects[0].Key(), rmqchange.RenamesFrom)
-		rmqchange.AddFindings(diags, rmqplan.CheckRemovedByQueue(vhost, b, isRemoved)...)
-	case state == nil || !state.VHost.Equal(plan.VHost):
-		r.checkExisting(ctx, plan, b, diags)
-		r.Runtime.WarnOfDuplicates(ctx, vhost, bindings, nil, false, diags)
-	default:
-		r.planUpdate(ctx, state, b, diags)
+	case g.Claims.Has(key, rmqchange.RenamesFrom):
+		f.HandoverUsage, _ = migration.DescribeUsage(ctx, g.Admin, f.VHost, f.Binding.Destination, true)
+	case !g.IsInState(key) && !g.Claims.Has(key, rmqchange.Destroys):
+		found, err := rmqchange.FindBinding(ctx, view, f.VHost, f.Binding)
+		f.Exists = g.OK(err) && found
 	}
 }
 
-// planUpdate describes a change from the state's binding to b.
-func (r *bindingResource) planUpdate(ctx context.Context, state *bindingResourceModel, b rmqtopology.Binding, diags *diag.Diagnostics) {
-	vhost := state.VHost.ValueString()
-	oldBinding, _, _ := state.binding()
+// gatherRebinding reads what depends on the state's binding.
+func gatherRebinding(ctx context.Context, g *rmqchange.Gatherer, state *bindingResourceModel, f *rmqplan.OwnBinding) {
+	old, _, _ := state.binding()
+	added := []rmqtopology.Binding{f.Binding}
+
 	// A topic with exclusive_bindings is applied first, and would remove the old binding before the new one exists.
-	claimBindingsTo(r.Runtime, vhost, oldBinding, tfutil.Uses, diags)
-	j, err := r.Runtime.Journal(ctx, vhost)
-	if err != nil || !r.Runtime.MayQueryBroker(true) {
+	f.SharedDestination = cmp.Or(f.SharedDestination, g.ClaimBindingsTo(f.VHost, old, tfutil.Uses))
+
+	j, err := g.Journal(ctx, f.VHost)
+	if err != nil || !g.MayQueryBroker(true) {
 		return
 	}
-	r.Runtime.RoutingOf(vhost).Remove([]rmqtopology.Binding{oldBinding})
-	names := rmqplan.NamesOf(rmqtopology.Objects{Bindings: []rmqtopology.Binding{oldBinding, b}})
-	r.Runtime.WarnOfFinishedRenames(ctx, vhost, names, []rmqtopology.Binding{b}, diags)
-	r.Runtime.WarnOfDuplicates(ctx, vhost, []rmqtopology.Binding{b}, []string{oldBinding.Destination}, false, diags)
-	if r.Runtime.Claims.Has(tfutil.ObjectKey(oldBinding.DestinationType, vhost, oldBinding.Destination),
-		rmqchange.RenamesFrom) {
-		return // the binding moves with its destination
+
+	g.RoutingOf(f.VHost).Remove([]rmqtopology.Binding{old})
+	names := rmqplan.NamesOf(rmqtopology.Objects{Bindings: []rmqtopology.Binding{old, f.Binding}})
+	f.FinishedRenames = g.FinishedRenames(ctx, f.VHost, names, added)
+	f.Duplicating = g.Duplicates(ctx, f.VHost, added, []string{old.Destination}, false)
+
+	if movesWithDestination := g.Claims.Has(state.destination().Key(), rmqchange.RenamesFrom); !movesWithDestination {
+		f.Needed = g.NeededBindings(ctx, j, []rmqtopology.Binding{old})
+		f.OldDestination = old.Destination
 	}
-	r.Runtime.WarnOfNeededBindings(ctx, j, vhost, []rmqtopology.Binding{oldBinding}, diags)
-	rmqchange.AddFindings(diags, rmqplan.CheckRebind(vhost, oldBinding.Destination, b.Destination)...)
 }
 
-// checkExisting refuses to create a binding that exists.
-func (r *bindingResource) checkExisting(ctx context.Context, plan *bindingResourceModel, b rmqtopology.Binding, diags *diag.Diagnostics) {
-	view, err := r.Runtime.ViewForChecks()
-	if err != nil {
-		r.Runtime.WarnUnchecked(diags, err)
-		return
-	}
-	key := plan.objects()[0].Key()
-	if r.Runtime.Claims.Has(key, rmqchange.RenamesFrom) {
-		usage, _ := migration.DescribeUsage(ctx, r.Runtime.Admin, plan.VHost.ValueString(), b.Destination, true)
-		rmqchange.AddFindings(diags, rmqplan.CheckHandover(plan.VHost.ValueString(), usage, b)...)
-	}
-	if r.Runtime.IsInState(key) || r.Runtime.Claims.Has(key, rmqchange.RenamesFrom|rmqchange.Destroys) {
-		return
-	}
-	found, err := rmqchange.FindBinding(ctx, view, plan.VHost.ValueString(), b)
-	if err != nil {
-		r.Runtime.WarnUnchecked(diags, err)
-	} else if found {
-		e := existing(r.Runtime, plan.VHost.ValueString(), bindingTypeName, plan.ID.ValueString(), plan.AdoptExisting)
-		rmqchange.AddFindings(diags, e.CheckBinding(b))
+// existing describes an exchange or binding resource, in case its object is already on the broker.
+func existing(g *rmqchange.Gatherer, vhost, typeName, id string, adopt types.Bool) rmqplan.Existing {
+	return rmqplan.Existing{
+		VHost: vhost, Adopt: adopt.ValueBool(), IsPlan: g.Refreshed.Load(), ImportBlock: tfutil.ImportBlock(typeName, id),
 	}
 }

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -20,149 +20,226 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-func (r *exchangeResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	config, plan, state := tfutil.PlanModels[exchangeModel](ctx, req, &resp.Diagnostics)
+// exchangeEdit is what one plan does to an exchange. plan is nil for a destroy, and state is nil for a create.
+type exchangeEdit struct {
+	plan, state *exchangeModel
+	// want is the planned exchange, or nil if it depends on unknown values.
+	want *rmqadmin.LiveExchange
+	// movesVHost requires a replacement. isSecondPlan marks the create half of a replacement.
+	movesVHost, isSecondPlan bool
+}
+
+func (r *exchangeResource) ModifyPlan(
+	ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse,
+) {
+	e := r.resolve(ctx, req, resp)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	if plan == nil {
-		r.Runtime.Claim(state.objects(), nil, false, &resp.Diagnostics)
-		if !state.DeleteInUse.ValueBool() {
-			allowLeaving(ctx, resp.Private, r.checkUse(ctx, state, &resp.Diagnostics), &resp.Diagnostics)
-		}
+
+	g := r.Runtime.Gatherer()
+	facts, isDeclared := gatherExchange(ctx, g, e)
+	if isDeclared && !facts.Judge().Refuses() {
+		facts.Trial = tryExchange(ctx, g, *e.want)
+	}
+
+	if e.plan != nil && !e.movesVHost {
+		r.Runtime.Report(ctx, &resp.Diagnostics, rmqchange.Verdict{Gaps: g.Gaps, Findings: facts.Judge()})
 		return
 	}
+
+	use := gatherExchangeUse(ctx, g, e)
+	isAnswered := r.Runtime.Report(ctx, &resp.Diagnostics, rmqchange.Verdict{
+		Gaps: g.Gaps, Findings: facts.Judge(), Subject: fmt.Sprintf("exchange %q", use.name), Open: use.judge,
+	})
+
+	// Unless the plan is a full destroy, Delete may find the exchange in use even if all its users are planned away. A
+	// binding that another resource drops is removed by that resource's update, which can run after the delete.
+	mayLeave := !isAnswered || g.Claims.KeepsAny.Load() || len(use.remaining(g)) > 0
+	allowLeaving(ctx, resp.Private, mayLeave && !cmp.Or(e.plan, e.state).DeleteInUse.ValueBool(), &resp.Diagnostics)
+}
+
+func (r *exchangeResource) resolve(
+	ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse,
+) exchangeEdit {
+	diags := &resp.Diagnostics
+	config, plan, state := tfutil.PlanModels[exchangeModel](ctx, req, diags)
+	e := exchangeEdit{plan: plan, state: state, isSecondPlan: state == nil && tfutil.IsReplacementCreate(ctx, req.Private)}
+	if plan == nil || diags.HasError() {
+		return e
+	}
+
+	tfutil.StoreDeleteAnyway(ctx, resp.Private, plan.DeleteInUse, diags)
 	args, argsKnown, err := tfutil.DynamicArguments(plan.ExtraArguments)
 	if err != nil {
-		resp.Diagnostics.AddAttributeError(path.Root("extra_arguments"), "Invalid extra arguments", topology.Sentence(err))
+		diags.AddAttributeError(path.Root("extra_arguments"), "Invalid extra arguments", topology.Sentence(err))
+		return e
 	}
-	isReplacement := state == nil && tfutil.IsReplacementCreate(ctx, req.Private)
-	tfutil.StoreDeleteAnyway(ctx, resp.Private, plan.DeleteInUse, &resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
-		return
-	}
+
+	r.Runtime.RefuseUnconfigured(diags)
+	plan.VHost = r.Runtime.PlannedVHost(config.VHost, cmp.Or(state, &exchangeModel{}).VHost)
 	var stateArgs map[string]string
-	plan.VHost = r.Runtime.PlannedVHost(config.VHost, cmp.Or(state, &exchangeModel{}).VHost, &resp.Diagnostics)
 	if state != nil {
 		r.Runtime.ReplaceChanged(resp, "vhost", state.VHost, plan.VHost)
 		stateArgs = tfutil.MapOf(ctx, state.Arguments)
 	}
+	e.movesVHost = len(resp.RequiresReplace) > 0
+
 	plan.ID, plan.Arguments, plan.Migrating = types.StringUnknown(), types.MapUnknown(types.StringType), types.BoolNull()
 	if !plan.VHost.IsUnknown() && !plan.Name.IsUnknown() {
 		plan.ID = types.StringValue(plan.importID())
 	}
-	if argsKnown && !plan.ID.IsUnknown() && !plan.Type.IsUnknown() {
-		exchange := routes.Exchange{Name: plan.Name.ValueString(), Type: plan.Type.ValueString(), Arguments: args}
-		r.Runtime.RoutingOf(plan.VHost.ValueString()).Plan(routes.VHost{Exchanges: []routes.Exchange{exchange}})
-	}
 	if argsKnown {
 		plan.Arguments = tfutil.StringMap(rmqplan.PlannedArguments(args, stateArgs, exchangeDifferences(args, stateArgs)))
 	}
-	if argsKnown && !plan.ID.IsUnknown() && !plan.Type.IsUnknown() && !isReplacement {
-		r.check(ctx, plan, state, args, resp)
+	if argsKnown && !plan.ID.IsUnknown() && !plan.Type.IsUnknown() {
+		e.want = new(plan.toExchange(args))
 	}
-	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
+	diags.Append(resp.Plan.Set(ctx, plan)...)
+	return e
 }
 
-// check refuses an exchange that apply would refuse.
-func (r *exchangeResource) check(ctx context.Context, plan, state *exchangeModel, args topology.Arguments, resp *resource.ModifyPlanResponse) {
-	diags, want := &resp.Diagnostics, plan.toExchange(args)
+// gatherExchange claims the exchange and reads its facts. isDeclared is true if the apply declares it.
+func gatherExchange(
+	ctx context.Context, g *rmqchange.Gatherer, e exchangeEdit,
+) (f rmqplan.OwnExchange, isDeclared bool) {
+	plan, state, want := e.plan, e.state, e.want
+	if plan == nil {
+		f.Conflict = g.Claim(state.objects(), nil, false)
+	}
+	if want == nil {
+		return f, false
+	}
+
+	planned := routes.Exchange{Name: want.Name, Type: want.Type, Arguments: want.Arguments}
+	g.RoutingOf(want.VHost).Plan(routes.VHost{Exchanges: []routes.Exchange{planned}})
+	if e.isSecondPlan {
+		return f, false
+	}
+
 	var oldObjects []rmqchange.Object
+	var old rmqadmin.LiveExchange
 	if state != nil {
 		oldObjects = state.objects()
+		old = state.toExchange(rmqplan.ParseStateArguments("", tfutil.MapOf(ctx, state.Arguments)).Arguments)
 	}
-	if !r.Runtime.Claim(oldObjects, plan.objects(), plan.AdoptExisting.ValueBool(), diags) {
-		return
-	}
+	f.Conflict = g.Claim(oldObjects, plan.objects(), plan.AdoptExisting.ValueBool())
+
 	keepsName := slices.Equal(oldObjects, plan.objects())
-	if keepsName && !rmqchange.ExchangeDiffers(
-		state.toExchange(rmqplan.ParseStateArguments("", tfutil.MapOf(ctx, state.Arguments)).Arguments), want,
-	) {
-		return
+	isUnchanged := keepsName && !rmqchange.ExchangeDiffers(old, *want)
+	if isUnchanged || f.Conflict.Name != "" {
+		return f, false
 	}
-	rmqchange.AddFindings(diags, rmqplan.CheckSpelling(want.Name, rmqtopology.ExchangeMisspellings(args))...)
-	r.tryExchange(ctx, want, keepsName || len(resp.RequiresReplace) > 0, diags)
+
+	f.Existing = existing(g, want.VHost, exchangeTypeName, plan.importID(), plan.AdoptExisting)
+	f.Name = want.Name
+	f.Settings = describeExchange(*want)
+	f.Arguments = want.Arguments
+	f.Replaces = keepsName || e.movesVHost
+
+	// A rename recreates the new exchange if that exists with other settings, as when an earlier rename has left it.
+	isRenamed := state != nil && !f.Replaces
+	isRecreated := keepsName
 	if !keepsName {
-		r.checkExisting(ctx, plan, args, diags)
-	}
-	switch {
-	case state == nil:
-	case len(resp.RequiresReplace) > 0:
-		allowLeaving(ctx, resp.Private, !plan.DeleteInUse.ValueBool() && r.checkUse(ctx, state, diags), diags)
-	case keepsName && !plan.DeleteInUse.ValueBool():
-		r.refuseRecreate(ctx, want, diags)
-	case !keepsName:
-		if view, err := r.Runtime.View(); err == nil && !plan.DeleteInUse.ValueBool() && !diags.HasError() {
-			if live, err := view.Exchange(ctx, want.VHost, want.Name); err == nil && rmqchange.ExchangeDiffers(live, want) {
-				// The new name exists with other settings, as when an earlier rename left that exchange in place. Apply
-				// would have to recreate it.
-				r.refuseRecreate(ctx, want, diags)
-			}
+		live, found := findExchange(ctx, g, *want)
+		isRecreated = isRenamed && found && rmqchange.ExchangeDiffers(live, *want)
+		if found && !g.IsInState(plan.objects()[0].Key()) {
+			f.LiveSettings = describeExchange(live)
 		}
-		rename := rmqplan.Step{Kind: rmqplan.Rename, From: state.Name.ValueString(), To: want.Name}
-		r.planRename(ctx, rename, want.VHost, diags)
 	}
+
+	if isRecreated && !plan.DeleteInUse.ValueBool() {
+		f.RecreatedUsers = rmqchange.ListUsers(exchangeUsers(ctx, g, want.VHost, want.Name))
+	}
+	if f.RecreatedUsers != "" {
+		f.Advice = g.AlternateAdvice(ctx, *want)
+	}
+	if isRenamed {
+		gatherRename(ctx, g, rmqplan.Step{Kind: rmqplan.Rename, From: old.Name, To: want.Name}, &f)
+	}
+	return f, true
 }
 
-// refuseRecreate refuses to recreate an exchange that is in use.
-func (r *exchangeResource) refuseRecreate(ctx context.Context, want rmqadmin.LiveExchange, diags *diag.Diagnostics) {
-	users, advice := rmqchange.ListUsers(r.users(ctx, want.VHost, want.Name, diags)), ""
-	if users != "" {
-		advice = r.Runtime.AlternateAdvice(ctx, want)
+func findExchange(
+	ctx context.Context, g *rmqchange.Gatherer, want rmqadmin.LiveExchange,
+) (live rmqadmin.LiveExchange, found bool) {
+	view, ok := g.CheckedView()
+	if !ok {
+		return live, false
 	}
-	rmqchange.AddFindings(diags, rmqplan.CheckExchangeRecreate(want.VHost, want.Name, users, advice)...)
+
+	live, err := view.Exchange(ctx, want.VHost, want.Name)
+	return live, !errors.Is(err, rmqadmin.ErrNotFound) && g.OK(err)
 }
 
-// planRename adds a warning that describes a rename. Apply will copy the old exchange's bindings to the new exchange,
-// so planRename records those copies for the routing checks of other resources.
-func (r *exchangeResource) planRename(ctx context.Context, s rmqplan.Step, vhost string, diags *diag.Diagnostics) {
-	client, err := r.Runtime.ReachableClient()
-	if err != nil || !r.Runtime.MayQueryBroker(true) {
+// gatherRename also tells the other resources' checks about the bindings that apply copies to the new exchange.
+func gatherRename(ctx context.Context, g *rmqchange.Gatherer, s rmqplan.Step, f *rmqplan.OwnExchange) {
+	client, err := g.ReachableClient()
+	if err != nil || !g.MayQueryBroker(true) {
 		return
 	}
-	bindings, _ := rmqchange.ExchangeBindings(ctx, client.View(), vhost, s.From) // r.users below reports the error
-	err = rmqchange.CheckExchangeRename(ctx, client, vhost, s, bindings)
-	isReadOnly := err != nil && r.Runtime.PlansReadOnly(ctx, vhost, s.From, diags)
-	if found := rmqplan.CheckExchangeRename(s.From, err, isReadOnly); found.Refuses() {
-		rmqchange.AddFindings(diags, found...)
-		return
+
+	f.Rename = &s
+	f.RenameUsers = rmqchange.ListUsers(exchangeUsers(ctx, g, f.VHost, s.From))
+
+	bindings, _ := rmqchange.ExchangeBindings(ctx, client.View(), f.VHost, s.From) // exchangeUsers has noted an error
+	g.RoutingOf(f.VHost).Plan(routes.VHost{Bindings: s.RenameBindings(bindings)})
+
+	err = rmqchange.CheckExchangeRename(ctx, client, f.VHost, s, bindings)
+	if err != nil && !g.IsReadOnly(ctx, f.VHost, s.From) {
+		f.RenameObstacle = err
 	}
-	r.Runtime.RoutingOf(vhost).Plan(routes.VHost{Bindings: s.RenameBindings(bindings)})
-	rmqchange.AddFindings(diags, rmqplan.ExchangeMoves(vhost, s, rmqchange.ListUsers(r.users(ctx, vhost, s.From, diags))))
 }
 
-// users returns the bindings, queues and exchanges that refer to an exchange. It returns nothing during an apply, which
-// checks again.
-func (r *exchangeResource) users(ctx context.Context, vhost, name string, diags *diag.Diagnostics) []rmqadmin.ExchangeUser {
-	view, err := r.Runtime.ViewForChecks()
+// exchangeUsers returns the bindings, queues and exchanges that refer to an exchange. It returns nothing during an
+// apply, which checks again.
+func exchangeUsers(ctx context.Context, g *rmqchange.Gatherer, vhost, name string) []rmqadmin.ExchangeUser {
+	view, err := g.ViewForChecks()
 	if err != nil {
 		return nil
 	}
+
 	users, err := view.ExchangeUsers(ctx, vhost, name)
-	r.Runtime.WarnUnchecked(diags, err)
+	g.OK(err)
 	return users
 }
 
-// checkExisting refuses to create an exchange that exists.
-func (r *exchangeResource) checkExisting(ctx context.Context, plan *exchangeModel, args topology.Arguments, diags *diag.Diagnostics) {
-	vhost, name := plan.VHost.ValueString(), plan.Name.ValueString()
-	view, err := r.Runtime.ViewForChecks()
-	if err != nil {
-		r.Runtime.WarnUnchecked(diags, err)
-		return
+// tryExchange declares a trial exchange, to find out whether RabbitMQ accepts its type and arguments.
+func tryExchange(ctx context.Context, g *rmqchange.Gatherer, want rmqadmin.LiveExchange) rmqplan.Tried {
+	client, err := g.ClientForChecks()
+	isPlain := len(want.Arguments) == 0 && slices.Contains(builtInTypes, want.Type)
+	if err != nil || isPlain {
+		return rmqplan.Tried{}
 	}
-	if r.Runtime.IsInState(tfutil.ObjectKey("exchange", vhost, name)) {
-		return
+
+	o := rmqchange.Object{Kind: "exchange", VHost: want.VHost, Name: want.Name}
+	key := tfutil.ObjectKey("exchange", want.VHost, want.Type+topology.CanonicalJSON(want.Arguments))
+	return g.Try(ctx, o, key, func() (string, error) { return client.TryExchange(ctx, want.VHost, want) })
+}
+
+// exchangeUse has the users of an exchange that the plan deletes, unless delete_in_use accepts them.
+type exchangeUse struct {
+	vhost, name string
+	users       []rmqadmin.ExchangeUser
+}
+
+func gatherExchangeUse(ctx context.Context, g *rmqchange.Gatherer, e exchangeEdit) exchangeUse {
+	use := exchangeUse{vhost: e.state.VHost.ValueString(), name: e.state.Name.ValueString()}
+	if !cmp.Or(e.plan, e.state).DeleteInUse.ValueBool() {
+		use.users = exchangeUsers(ctx, g, use.vhost, use.name)
 	}
-	live, err := view.Exchange(ctx, vhost, name)
-	switch {
-	case errors.Is(err, rmqadmin.ErrNotFound):
-	case err != nil:
-		r.Runtime.WarnUnchecked(diags, err)
-	default:
-		e := existing(r.Runtime, vhost, exchangeTypeName, plan.importID(), plan.AdoptExisting)
-		rmqchange.AddFindings(diags, e.CheckExchange(name, describeExchange(live), describeExchange(plan.toExchange(args))))
-	}
+	return use
+}
+
+// remaining returns the users that the resources planned so far do not remove.
+func (u exchangeUse) remaining(g *rmqchange.Gatherer) []rmqadmin.ExchangeUser {
+	return slices.DeleteFunc(slices.Clone(u.users), func(user rmqadmin.ExchangeUser) bool {
+		return g.Claims.RemovesUser(u.vhost, u.name, user)
+	})
+}
+
+func (u exchangeUse) judge(_ context.Context, g *rmqchange.Gatherer) rmqplan.Findings {
+	return rmqplan.CheckUsedExchange(u.vhost, u.name, rmqchange.ListUsers(u.remaining(g)), g.IsUpdatePlan())
 }
 
 // exchangeDifferences compares arguments with the state's arguments. It returns nil if stateArgs is nil.
@@ -182,54 +259,5 @@ func (m *exchangeModel) objects() []rmqchange.Object {
 	return []rmqchange.Object{{Kind: "exchange", VHost: m.VHost.ValueString(), Name: m.Name.ValueString()}}
 }
 
-// tryExchange declares a trial exchange, to find out whether RabbitMQ accepts its type and arguments.
-func (r *exchangeResource) tryExchange(ctx context.Context, want rmqadmin.LiveExchange, replaces bool, diags *diag.Diagnostics) {
-	client, err := r.Runtime.ClientForChecks()
-	if err != nil || len(want.Arguments) == 0 && slices.Contains(builtInTypes, want.Type) {
-		return
-	}
-	key := tfutil.ObjectKey("exchange", want.VHost, want.Type+topology.CanonicalJSON(want.Arguments))
-	refusal, err := r.Runtime.TrialCache.Once(key, func() (string, error) {
-		return client.TryExchange(ctx, want.VHost, want)
-	})
-	r.Runtime.WarnOfSkippedTrial(ctx, diags, rmqchange.Object{
-		Kind: "exchange", VHost: want.VHost, Name: want.Name,
-	}, replaces,
-		err)
-	rmqchange.AddFindings(diags, rmqplan.CheckExchangeTrial(want.VHost, want.Name, describeExchange(want), refusal)...)
-}
-
 // builtInTypes are the exchange types that need no plugin.
 var builtInTypes = []string{"direct", "fanout", "headers", "topic"}
-
-// checkUse reports the objects that still use an exchange that the plan destroys. In a full destroy Terraform first
-// plans the resources that refer to the exchange, so any objects that remain belong to another configuration. It
-// returns whether Delete may leave the exchange in place.
-func (r *exchangeResource) checkUse(ctx context.Context, m *exchangeModel, diags *diag.Diagnostics) (mayLeave bool) {
-	vhost, name := m.VHost.ValueString(), m.Name.ValueString()
-	users := r.users(ctx, vhost, name, diags)
-	remaining := func() []rmqadmin.ExchangeUser {
-		return slices.DeleteFunc(slices.Clone(users), func(user rmqadmin.ExchangeUser) bool {
-			return r.Runtime.Claims.RemovesUser(vhost, name, user)
-		})
-	}
-	isUsed := func() bool { return len(remaining()) > 0 }
-
-	var isLeft bool
-	report := func(blocksDestroy bool, diags *diag.Diagnostics) {
-		left := remaining()
-		if len(left) == 0 {
-			// Let Delete leave the exchange in place if the plan is not a full destroy. Delete may then still find the
-			// exchange in use: a binding that another resource drops is removed by that resource's update, which can run
-			// after the delete.
-			isLeft = r.Runtime.Claims.KeepsAny.Load()
-			return
-		}
-
-		rmqchange.AddFindings(diags, rmqplan.CheckUsedExchange(vhost, name, rmqchange.ListUsers(left), blocksDestroy))
-		isLeft = !blocksDestroy
-	}
-
-	o := rmqchange.Object{Kind: "exchange", VHost: vhost, Name: name}
-	return !r.Runtime.AskIfUsed(ctx, diags, o, isUsed, report) || isLeft
-}

@@ -4,13 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // A topic with exclusive_bindings owns every binding to it that its bindings attribute can express. A binding with
@@ -29,27 +25,16 @@ func plannedUnmanagedBindings(isExclusive types.Bool) types.Set {
 	}
 }
 
-// readUnmanagedBindings sets the state's unmanaged_bindings to the topic's live bindings that neither its convention
-// nor the set configured has. It leaves out the bindings of a migration, the copies under a renamed exchange's new
-// name, and the bindings whose removal is already pending.
+// ownership returns the bindings of the topic's convention, and those of the set configured.
+func (m *topicModel) ownership(configured types.Set) rmqplan.Ownership {
+	required, _ := m.conventionBindings() // a refresh reports an invalid state
+	return rmqplan.Ownership{Inbound: m.inbound(), Bindings: slices.Concat(required, m.bindingsIn(configured))}
+}
+
+// readUnmanagedBindings sets the state's unmanaged_bindings to the live bindings that its [topicModel.ownership] lacks.
 func (r *topicResource) readUnmanagedBindings(ctx context.Context, state *topicModel, configured types.Set) error {
-	view, err := r.Runtime.View()
-	if err != nil {
-		return err
-	}
-	j, err := r.Runtime.Journal(ctx, state.VHost.ValueString())
-	if err != nil {
-		return err
-	}
-	required, err := state.conventionBindings()
-	if err != nil {
-		return err
-	}
-	live, err := rmqchange.DestinationBindings(ctx, view, state.VHost.ValueString(), state.inbound())
-	unmanaged := rmqplan.SubtractBindings(live, j.WithCopies(slices.Concat(required, state.bindingsIn(configured))))
-	state.UnmanagedBindings = bindingSet(slices.DeleteFunc(unmanaged, func(b rmqtopology.Binding) bool {
-		return len(b.Arguments) > 0 || b.IsOfMigration() || j.WillUnbind(b)
-	}))
+	unmanaged, err := r.Runtime.UnmanagedBindings(ctx, state.VHost.ValueString(), state.ownership(configured))
+	state.UnmanagedBindings = bindingSet(unmanaged)
 	return err
 }
 
@@ -57,33 +42,4 @@ func (r *topicResource) readUnmanagedBindings(ctx context.Context, state *topicM
 // bindings.
 func (m *topicModel) mayTurnExclusive(state *topicModel) bool {
 	return !state.ExclusiveBindings.ValueBool() && (m.ExclusiveBindings.ValueBool() || m.ExclusiveBindings.IsUnknown())
-}
-
-// planExclusiveBindings claims the bindings of a topic with exclusive_bindings. If the plan turns that on, it names the
-// bindings that apply removes, because the state lacks them and Terraform shows no difference.
-func (r *topicResource) planExclusiveBindings(ctx context.Context, p topicPlan, diags *diag.Diagnostics) {
-	plan, state := p.plan, p.state
-	if plan.ExclusiveBindings.ValueBool() {
-		claimBindingsTo(r.Runtime, plan.VHost.ValueString(), plan.inbound(), tfutil.Keeps, diags)
-	}
-	if state == nil || !plan.mayTurnExclusive(state) || r.Runtime.Applying.Load() {
-		return
-	}
-	if err := r.readUnmanagedBindings(ctx, state, plan.Bindings); err != nil {
-		r.Runtime.WarnUnchecked(diags, err)
-		return
-	}
-	rmqchange.AddFindings(diags, rmqplan.CheckTurnExclusive(state.VHost.ValueString(), state.Name.ValueString(),
-		state.bindingsIn(state.UnmanagedBindings))...)
-}
-
-// claimBindingsTo reports [rmqplan.CheckBindingOwners]. A topic with exclusive_bindings claims [tfutil.Keeps] on b's
-// destination, and a binding resource [tfutil.Uses].
-func claimBindingsTo(rt *Runtime, vhost string, b rmqtopology.Binding, claim tfutil.Claim, diags *diag.Diagnostics) {
-	if vhost == "" || b.Destination == "" || len(b.Arguments) > 0 {
-		return
-	}
-	claim |= rt.Claims.Add(tfutil.ObjectKey("bindings to "+b.DestinationType, vhost, b.Destination), claim)
-	rmqchange.AddFindings(diags, rmqplan.CheckBindingOwners(vhost, b.Destination, bindingTypeName,
-		claim&tfutil.Keeps != 0, claim&tfutil.Uses != 0)...)
 }

@@ -13,67 +13,59 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-func (r *failureQueueResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	defer tfutil.ExplainLiveValues(ctx, req, resp)
-	config, plan, state := tfutil.PlanModels[failureQueueModel](ctx, req, &resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
-		return
+func (r *failureQueueResource) ModifyPlan(
+	ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse,
+) {
+	r.modifyPlan(ctx, req, resp, r.resolveEdit)
+}
+
+func (r *failureQueueResource) resolveEdit(
+	ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse,
+) rmqplan.Edit {
+	diags := &resp.Diagnostics
+	config, plan, state := tfutil.PlanModels[failureQueueModel](ctx, req, diags)
+	if diags.HasError() {
+		return rmqplan.Edit{}
 	}
+
+	e := r.beginPlan(ctx, orNil(plan), orNil(state), req, resp)
 	if plan == nil {
-		r.checkQueues(ctx, nil, state, rmqchange.QueuePlan{}, resp)
-		planTargetDestroy(ctx, r.Runtime, &state.partModel, &state.sideQueueModel, resp)
-		return
+		resolveTarget(e, state)
+		return e.finish(ctx)
 	}
+
 	plan.Name, plan.Bindings = config.Name, config.Bindings
-	isSecondPlan := state == nil && tfutil.IsReplacementCreate(ctx, req.Private)
-	identityKnown := r.beginPlan(ctx, &config.partModel, plan, orNil(state), defaultSettingsVia(), resp)
-	plan.refuseUnsupported(&plan.partModel, nil, map[string]attr.Value{"work_queue_type": plan.WorkQueueType},
-		&resp.Diagnostics)
-	extra, extraKnown := plan.extraArguments(&resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
-		return
+	identityKnown := e.resolveDefaults(ctx, &config.partModel, defaultSettingsVia())
+	plan.refuseUnsupported(&plan.partModel, nil, map[string]attr.Value{"work_queue_type": plan.WorkQueueType}, diags)
+
+	var extraKnown bool
+	e.Extra, extraKnown = plan.extraArguments(diags)
+	settingsKnown := tfutil.AllKnown([]attr.Value{plan.WorkQueueType, plan.SettingsVia, plan.MergePolicy})
+
+	switch {
+	case diags.HasError():
+	case identityKnown && extraKnown && settingsKnown && plan.isKnown():
+		r.resolveObjects(ctx, e, plan)
+	default:
+		r.resolveUnknown(ctx, e, plan)
 	}
-	requiresReplace := len(resp.RequiresReplace) > 0
-	var priorState sideQueue
-	if state != nil && !requiresReplace {
-		priorState = state
-	}
-	if identityKnown && extraKnown && plan.isKnown() &&
-		tfutil.AllKnown([]attr.Value{plan.WorkQueueType, plan.SettingsVia, plan.MergePolicy}) {
-		r.planObjects(ctx, plan, priorState,
-			rmqplan.Resource{Extra: extra, Exists: state != nil, IsReplacementCreate: isSecondPlan}, req, resp)
-	} else {
-		r.planUnknown(ctx, plan, priorState, req, resp)
-	}
-	if resp.Diagnostics.HasError() {
-		return
-	}
+
 	if !plan.ID.IsUnknown() && !plan.ID.Equal(plan.Name) {
 		r.Runtime.Claims.Add(failureIDKey(plan.ID), rmqchange.Keeps)
 	}
-	r.checkQueues(ctx, plan, orNil(state), rmqchange.QueuePlan{IsReplacementCreate: isSecondPlan}, resp)
-	if requiresReplace {
-		if !plan.DeleteNonEmpty.ValueBool() {
-			queue := rmqchange.QueueObject(state.VHost.ValueString(), state.Name.ValueString())
-			mayLeave := r.Runtime.CheckDeadLetterSources(ctx, queue, state.Topic.ValueString(), &resp.Diagnostics)
-			allowLeaving(ctx, resp.Private, mayLeave, &resp.Diagnostics)
-		}
-		refuseRecreateOnImport(ctx, state.VHost.ValueString(), state.Name.ValueString(), plan.AdoptExisting, req, resp)
+	if e.Removal.MovesVHost {
+		resolveTarget(e, state)
 	}
-	savePlan(ctx, plan, req, resp)
+	return e.finish(ctx)
 }
 
-// planUnknown plans a queue that depends on unknown values.
-func (r *failureQueueResource) planUnknown(
-	ctx context.Context, plan *failureQueueModel, state sideQueue, req resource.ModifyPlanRequest,
-	resp *resource.ModifyPlanResponse,
-) {
-	if state != nil {
-		planUnknownChange(ctx, r.Runtime, r.change(ctx, plan, state, rmqtopology.Objects{}, req.Private),
-			map[string]attr.Value{
-				"name": plan.Name, "topic": plan.Topic, "convention": plan.Convention, "work_queue_type": plan.WorkQueueType,
-				"queue_type": plan.QueueType, "extra_arguments": plan.ExtraArguments, "settings_via": plan.SettingsVia,
-			}, &resp.Diagnostics)
+// resolveUnknown plans a queue that depends on unknown values.
+func (r *failureQueueResource) resolveUnknown(ctx context.Context, e *resolution, plan *failureQueueModel) {
+	if prior, isUpdate := e.prior.(sideQueue); isUpdate {
+		e.resolveUnknownChange(r.change(ctx, plan, prior, rmqtopology.Objects{}, e.req.Private), map[string]attr.Value{
+			"name": plan.Name, "topic": plan.Topic, "convention": plan.Convention, "work_queue_type": plan.WorkQueueType,
+			"queue_type": plan.QueueType, "extra_arguments": plan.ExtraArguments, "settings_via": plan.SettingsVia,
+		})
 	}
 	if plan.Name.IsNull() {
 		plan.Name = types.StringUnknown()

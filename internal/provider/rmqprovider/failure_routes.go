@@ -48,17 +48,10 @@ func failureRoutes(manifest string) (vhost string, routes []rmqtopology.Binding,
 	m, err := brokers.All.Decode([]byte(manifest))
 	for _, target := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
 		if target != nil && target.Exchange != "" {
-			routes = append(routes, routeTo(target))
+			routes = append(routes, rmqchange.RouteTo(target))
 		}
 	}
 	return m.VHost, routes, err
-}
-
-func routeTo(target *topology.ManifestTarget) rmqtopology.Binding {
-	return rmqtopology.Binding{
-		Source: target.Exchange, Destination: target.Name, DestinationType: rmqtopology.BindingToQueue,
-		RoutingKey: target.RoutingKey,
-	}
 }
 
 // withRoutes adds failure routes and their exchanges to a topic's objects.
@@ -70,70 +63,6 @@ func withRoutes(objects rmqtopology.Objects, routes []rmqtopology.Binding) rmqto
 		}
 	}
 	return objects
-}
-
-// planFailureRoutes refuses an update after which a topic would not reach its dead-letter, parked or hold queues. A
-// new topic is checked at apply, because its queue's resource may be planned later.
-func (r *topicResource) planFailureRoutes(ctx context.Context, p topicPlan, exists bool, diags *diag.Diagnostics) {
-	view, err := r.Runtime.ViewForChecks()
-	plan := p.plan
-	if err != nil || !exists {
-		return
-	}
-	m, err := brokers.All.Decode([]byte(plan.Manifest.ValueString()))
-	if err != nil {
-		return // setComputed has produced a valid manifest
-	}
-	manifestChanged := p.state == nil || !p.state.Manifest.Equal(tfutil.ManifestValue(m, p.state.Paused))
-	if !manifestChanged && !r.Runtime.Claims.RemovesOrRecreatesAny.Load() {
-		return
-	}
-	for _, target := range []*topology.ManifestTarget{m.DeadLetter, m.Parked} {
-		if target == nil {
-			continue
-		}
-		isNewTarget := p.state == nil || !slices.Contains(p.state.referencedQueues(ctx), target.Name) ||
-			!p.state.Convention.Equal(plan.Convention)
-		r.checkFailureQueue(ctx, view, m, target, isNewTarget && !plan.isCustom(), diags)
-	}
-	for _, hold := range m.HoldQueues {
-		route := routeTo(m.HoldTarget(hold))
-		isUnbound := !plan.isCustom() && r.unbinds(m.VHost, route)
-		if found := rmqplan.CheckHoldRoute(m.VHost, m.Topic, hold.Name, route.Source, isUnbound); found.Refuses() {
-			rmqchange.AddFindings(diags, found...)
-			return
-		}
-	}
-}
-
-// checkFailureQueue checks a topic's dead-letter or parked queue, as the broker and the plan have it.
-func (r *topicResource) checkFailureQueue(
-	ctx context.Context, view *rmqadmin.View, m topology.Manifest, target *topology.ManifestTarget, isNew bool,
-	diags *diag.Diagnostics,
-) {
-	claims, key := &r.Runtime.Claims, tfutil.ObjectKey("queue", m.VHost, target.Name)
-	live, found, err := view.FindQueue(ctx, m.VHost, target.Name)
-	isAbsent := isNew && err == nil && !found
-
-	isRenamed := func() bool { return claims.Has(key, rmqchange.RenamesFrom) }
-	isMissing := func() bool { return !claims.Has(key, rmqchange.Provides) && (isAbsent || isRenamed()) }
-
-	r.Runtime.Ask(ctx, diags, tfutil.Question{
-		Subject: fmt.Sprintf("topic %q", m.Topic),
-		IsOpen:  func(context.Context) bool { return isMissing() && !isRenamed() },
-		Report: func(_ context.Context, diags *diag.Diagnostics) {
-			q := rmqplan.FailureQueue{VHost: m.VHost, Topic: m.Topic, Target: *target, IsNew: isNew, IsMissing: isMissing()}
-			q.Live.Value, q.Live.Known = rmqtopology.Queue{Type: live.Type, Arguments: live.Arguments}, found
-			q.Planned.Value, q.Planned.Known = r.Runtime.RoutingOf(m.VHost).Queue(target.Name)
-			q.IsRecreated, q.IsUnbound = claims.Has(key, rmqchange.Recreates), r.unbinds(m.VHost, routeTo(target))
-			rmqchange.AddFindings(diags, q.Check()...)
-		},
-	})
-}
-
-// unbinds reports whether an update of this plan removes a binding.
-func (r *topicResource) unbinds(vhost string, b rmqtopology.Binding) bool {
-	return r.Runtime.Claims.Has(tfutil.ObjectKey("binding", vhost, rmqchange.BindingID(vhost, b)), rmqchange.RenamesFrom)
 }
 
 // missingFailureRoutes returns the failure routes that the topic has to create. It waits for a queue that the same

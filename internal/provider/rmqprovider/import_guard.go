@@ -11,30 +11,32 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// refuseRecreateOnImport reports [rmqplan.CheckRecreateOnImport].
-func refuseRecreateOnImport(
-	ctx context.Context, vhost, queue string, adopt types.Bool, req resource.ModifyPlanRequest,
-	resp *resource.ModifyPlanResponse,
-) {
-	rmqchange.AddFindings(&resp.Diagnostics,
-		rmqplan.CheckRecreateOnImport(vhost, queue, tfutil.WasImported(ctx, req.Private), adopt.ValueBool())...)
+// resolveImport guards a queue that has not been updated since its import.
+func (e *resolution) resolveImport(ctx context.Context) {
+	if e.state == nil || e.role == topology.RoleHold || e.Adopt || !tfutil.WasImported(ctx, e.req.Private) {
+		return
+	}
+
+	e.Import = rmqplan.Import{VHost: e.state.part().VHost.ValueString(), Queue: e.state.name()}
+	if e.Change != nil && len(e.Change.After.Queues) > 0 {
+		e.Import.MayBeOtherQueue = mayBeOtherQueue(ctx, e.plan, e.state, *e.Change, e.req.Private)
+	}
 }
 
-// guardsImport reports whether a change that recreates a queue needs [refuseRecreateOnImport]. A plan after the import
-// may be an ordinary edit or drift. By default it is refused only if the configuration seems to describe another queue.
-func guardsImport(ctx context.Context, plan, state queueModel, c rmqplan.Change, private tfutil.PrivateState) bool {
-	if plan.onChange() == rmqplan.OnChangeMigrate || c.After.Queues[0].Role == topology.RoleHold {
+// mayBeOtherQueue reports whether the configuration seems to describe another queue than the imported one. A plan after
+// the import may also be an ordinary edit or drift.
+func mayBeOtherQueue(ctx context.Context, plan, state queueModel, c rmqplan.Change, private tfutil.PrivateState) bool {
+	if plan.onChange() == rmqplan.OnChangeMigrate {
 		return false
 	}
 	imported, _ := state.part().extraArguments(&diag.Diagnostics{})
 	configured, _ := plan.part().extraArguments(&diag.Diagnostics{})
-	if !c.KeepsBacklog || tfutil.IsImporting(ctx, private) || !plan.part().Convention.Equal(state.part().Convention) {
+	if tfutil.IsImporting(ctx, private) || !plan.part().Convention.Equal(state.part().Convention) {
 		return true
 	}
 
@@ -53,13 +55,11 @@ func guardsImport(ctx context.Context, plan, state queueModel, c rmqplan.Change,
 // postponedBindingsKey has, in the private state, the bindings that the first update after an import left for the next.
 const postponedBindingsKey = "postponed_bindings"
 
-// planImportedBindings handles the bindings that the first update after an import drops from the state. That update
+// resolveImportedBindings handles the bindings that the first update after an import drops from the state. That update
 // removes none, because Terraform does not say whether a configuration ever had them. If the update looks like an edit
 // of the bindings, the next refresh returns them to the state. Otherwise they become unmanaged.
-func planImportedBindings(
-	ctx context.Context, noun, vhost, name string, state, plan types.Set, req resource.ModifyPlanRequest,
-	resp *resource.ModifyPlanResponse,
-) {
+func (e *resolution) resolveImportedBindings(ctx context.Context, noun, name string, state, plan types.Set) {
+	req, resp := e.req, e.resp
 	if !tfutil.WasImported(ctx, req.Private) || !tfutil.FullyKnown(plan) {
 		return
 	}
@@ -73,10 +73,12 @@ func planImportedBindings(
 		return tfutil.IsImporting(ctx, req.Private) || !isReplaced && !isOnlyChange
 	})
 	storeBindings(ctx, resp.Private, postponedBindingsKey, postponed, &resp.Diagnostics)
-	rmqchange.AddFindings(&resp.Diagnostics, slices.Concat(
+
+	vhost := e.prior.part().VHost.ValueString()
+	e.Found = slices.Concat(e.Found,
 		rmqplan.CheckPostponedBindings(noun, vhost, name, postponed),
-		rmqplan.CheckKeptBindings(noun, vhost, name, bindingTypeName, imported, slices.Concat(configured, postponed)),
-	)...)
+		rmqplan.CheckKeptBindings(noun, vhost, name, imported, slices.Concat(configured, postponed)),
+	)
 }
 
 // matchesExcept reports whether the state has every value that the configuration sets, except for one attribute.
@@ -93,7 +95,7 @@ func matchesExcept(attribute string, config, state tftypes.Value) bool {
 	return true
 }
 
-// restorePostponedBindings moves the bindings that [planImportedBindings] stored to a state's bindings.
+// restorePostponedBindings moves the bindings that the plan stored to a state's bindings.
 func restorePostponedBindings(ctx context.Context, bindings *types.Set, resp *resource.ReadResponse) {
 	if postponed := storedBindings(ctx, resp.Private, postponedBindingsKey); len(postponed) > 0 {
 		*bindings = bindingSet(append(rmqplan.SubtractBindings(bindingsOf(*bindings, "", ""), postponed), postponed...))

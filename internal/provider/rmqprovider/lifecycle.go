@@ -1,10 +1,7 @@
 package rmqprovider
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
-	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -27,6 +24,8 @@ type byQueue = map[string]map[string]string
 type queueModel interface {
 	part() *partModel
 	changes() *changeModel
+	// name returns the attribute name.
+	name() string
 	queueNames() []string
 	// hasKnownNames reports whether queueNames is final.
 	hasKnownNames() bool
@@ -41,6 +40,8 @@ type queueModel interface {
 
 func (m *partModel) part() *partModel        { return m }
 func (m *changeModel) changes() *changeModel { return m }
+func (m *topicModel) name() string           { return m.Name.ValueString() }
+func (m *sideQueueModel) name() string       { return m.Name.ValueString() }
 
 func queuesOf(m queueModel) []rmqchange.Object {
 	return rmqchange.QueueObjects(m.part().VHost.ValueString(), m.queueNames())
@@ -64,131 +65,6 @@ type lifecycle struct {
 	role topology.Role
 	// noun and policies name the resource and its policies in errors.
 	noun, policies string
-}
-
-// beginPlan fills in settings_via and the provider's defaults for the vhost, convention and consumer group, and reports
-// whether those three are known. Only a change of the vhost replaces a resource, because messages cannot be routed
-// between vhosts. The parameter state is nil for a create.
-func (l *lifecycle) beginPlan(
-	ctx context.Context, config *partModel, plan, state queueModel, defaultVia types.String,
-	resp *resource.ModifyPlanResponse,
-) (known bool) {
-	m := plan.part()
-	var statePart *partModel
-	if state != nil {
-		statePart = state.part()
-	}
-	// Computed attributes start from the configuration, so that removing an attribute unsets it.
-	m.VHost, m.Convention, m.ConsumerGroup = config.VHost, config.Convention, config.ConsumerGroup
-	plan.changes().Migrating = types.BoolNull()
-	m.planSettingsVia(config, statePart, defaultVia)
-	l.Runtime.RefuseUnconfigured(&resp.Diagnostics)
-	tfutil.StoreDeleteAnyway(ctx, resp.Private, m.DeleteNonEmpty, &resp.Diagnostics)
-	known = m.resolveDefaults(l.Runtime, statePart)
-	if state != nil {
-		l.Runtime.ReplaceChanged(resp, "vhost", statePart.VHost, m.VHost)
-	}
-	return known
-}
-
-// planResource checks a resource whose configuration is known, and plans its queues. It returns the objects with their
-// policies. The parameter state is nil if the resource is created, or replaced in another vhost.
-func (l *lifecycle) planResource(
-	ctx context.Context, plan, state queueModel, p rmqplan.Resource, diags *diag.Diagnostics,
-) (objects rmqtopology.Objects, ok bool) {
-	m := plan.part()
-	p.VHost, p.Convention = m.VHost.ValueString(), topology.Convention(m.Convention.ValueString())
-	p.Adopt, p.Merge = m.AdoptExisting.ValueBool(), m.MergePolicy.ValueBool()
-	p.Ignore, p.Acknowledged = tfutil.StringsOf(ctx, m.IgnoreArguments), plan.changes().acknowledged(ctx)
-	p.ImportBlock = tfutil.ImportBlock(l.TypeName, m.ID.ValueString())
-	p.ExistsAdvice = tfutil.ExistsCause + "\n" + tfutil.AddressChangeAdvice
-	if state != nil {
-		p.StateArguments = state.queueArguments(ctx)
-		p.StateExchanges = tfutil.StringsOf(ctx, state.part().Exchanges)
-	}
-	var mergeErr error
-	p.Objects, mergeErr = withPolicies(ctx, l.Runtime, m, p.Acknowledged, p.Objects, diags)
-	if ok = l.Runtime.CheckPlan(ctx, p, diags); ok {
-		l.planQueues(ctx, plan, state, p.Objects.Queues, p.StateQueues, mergeErr, diags)
-	}
-	l.Runtime.Report(diags, p.CheckDrops(l.Runtime.Surroundings(ctx, p.VHost))...)
-	return p.Objects, ok
-}
-
-// planQueues plans the queues' arguments and policies. mergeErr is set if the policies to merge could not be read,
-// which leaves the planned policies unknown. applied has the queues of the last apply.
-func (l *lifecycle) planQueues(
-	ctx context.Context, plan, state queueModel, queues, applied []rmqtopology.Queue, mergeErr error,
-	diags *diag.Diagnostics,
-) {
-	m := plan.part()
-	ignore := tfutil.StringsOf(ctx, m.IgnoreArguments)
-	var stateArgs, statePolicies byQueue
-	if state == nil {
-		queues = l.Runtime.WithLiveIgnoredArguments(ctx, m.VHost.ValueString(), queues, ignore)
-	} else {
-		stateArgs = state.queueArguments(ctx)
-		// A ladder can keep some queues although its first one is new.
-		keepsQueues := queues[0].Role == topology.RoleHold || stateArgs[queues[0].Name] != nil
-		if keepsQueues && m.usesPolicy() == state.part().usesPolicy() {
-			statePolicies = state.queuePolicies(ctx)
-		}
-	}
-	plan.setQueueArguments(rmqplan.PlanArguments(queues, stateArgs, ignore))
-	if mergeErr != nil {
-		plan.markPoliciesUnknown()
-		l.Runtime.WarnUnchecked(diags, mergeErr)
-		return
-	}
-	plan.setQueuePolicies(planPolicies(ctx, l.Runtime, m, queues, applied, statePolicies, diags))
-}
-
-// checkQueues claims the resource's queues, and checks those that the plan deletes. The parameter state is nil for a
-// create, and plan is nil for a destroy. p has what only the caller knows.
-func (l *lifecycle) checkQueues(
-	ctx context.Context, plan, state queueModel, p rmqchange.QueuePlan, resp *resource.ModifyPlanResponse,
-) {
-	m := cmp.Or(plan, state).part()
-	p.Destroyed, p.Replaced = plan == nil, len(resp.RequiresReplace) > 0
-	p.DeleteNonEmpty, p.Adopts = m.DeleteNonEmpty.ValueBool(), m.AdoptExisting.ValueBool()
-	if state != nil {
-		p.Before = queuesOf(state)
-	}
-	if plan != nil && !m.VHost.IsUnknown() && plan.hasKnownNames() {
-		p.After = queuesOf(plan)
-	}
-	var prior []byte // removes the key
-	if plan != nil && state != nil && !p.Replaced {
-		prior, _ = json.Marshal(p.Before) // strings always encode
-	}
-	if state != nil {
-		resp.Diagnostics.Append(resp.Private.SetKey(ctx, priorQueuesKey, prior)...)
-	} else if p.Before = priorQueues(ctx, resp.Private); len(p.Before) > 0 {
-		p.Replaced = true
-	}
-	recreatesSameQueues := state == nil && p.Replaced && slices.Equal(p.Before, p.After)
-	setFlag(ctx, resp.Private, replacedKey, recreatesSameQueues, &resp.Diagnostics)
-	l.Runtime.CheckQueues(ctx, p, &resp.Diagnostics)
-}
-
-// priorQueuesKey is the private state key under which the plan of an update passes the state's queues on. If the user
-// has asked for a replacement, Terraform plans the resource again without its state.
-const priorQueuesKey = "prior_queues"
-
-// priorQueues returns the queues that a create replaces at the user's request.
-func priorQueues(ctx context.Context, private tfutil.PrivateState) (queues []rmqchange.Object) {
-	text, _ := private.GetKey(ctx, priorQueuesKey)
-	_ = json.Unmarshal(text, &queues) // the key is usually absent
-	return queues
-}
-
-// savePlan ends a ModifyPlan.
-func savePlan(ctx context.Context, plan queueModel, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
-	if plan.part().mergesAtApply(ctx, req, resp) {
-		plan.markPoliciesUnknown()
-		resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
-	}
 }
 
 // newChange returns the change from the state's objects to the plan's.
@@ -243,7 +119,8 @@ func (l *lifecycle) completeQueues(
 	ctx context.Context, plan queueModel, objects rmqtopology.Objects, diags *diag.Diagnostics,
 ) (rmqtopology.Objects, bool) {
 	m, plannedArgs := plan.part(), plan.queueArguments(ctx)
-	objects, err := withPolicies(ctx, l.Runtime, m, plan.changes().acknowledged(ctx), objects, diags)
+	objects, found, err := withPolicies(ctx, l.Runtime, m, objects)
+	l.Runtime.Write(diags, found.Unacknowledged(plan.changes().acknowledged(ctx)))
 	rmqchange.AddBrokerError(diags, "Could not read the policies to merge", err)
 	if diags.HasError() {
 		return objects, false
@@ -328,7 +205,7 @@ func (l *lifecycle) readQueues(
 	}
 	policies, err := m.readPolicies(ctx, view, names)
 	if len(liveArgs) == 0 {
-		rmqchange.AddFindings(diags, rmqplan.CheckOrphanedPolicies(vhost, policies)...)
+		l.Runtime.Write(diags, rmqplan.CheckOrphanedPolicies(vhost, policies))
 		resp.State.RemoveResource(ctx)
 		return false
 	}

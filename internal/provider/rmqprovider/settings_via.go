@@ -5,13 +5,10 @@ import (
 	"maps"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/ownpolicy"
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
@@ -81,27 +78,25 @@ func defaultSettingsVia() types.String { return types.StringValue(string(rmqtopo
 // withPolicies applies settings_via and merge_policy to the queues. It reads other policies only for a merge, and once
 // in a run.
 func withPolicies(
-	ctx context.Context, rt *Runtime, m *partModel, acknowledged []string, objects rmqtopology.Objects,
-	diags *diag.Diagnostics,
-) (rmqtopology.Objects, error) {
+	ctx context.Context, rt *Runtime, m *partModel, objects rmqtopology.Objects,
+) (rmqtopology.Objects, rmqplan.Findings, error) {
 	if !m.usesPolicy() {
-		return objects, nil
+		return objects, nil, nil
 	}
 	objects = objects.ViaPolicy()
 	if !m.MergePolicy.ValueBool() {
-		return objects, nil
+		return objects, nil, nil
 	}
 	vhost := m.VHost.ValueString()
 	view, err := rt.View()
 	if err != nil {
-		return objects, err
+		return objects, nil, err
 	}
 	policies, err := rt.PlannedPolicies(ctx, view, vhost)
 	if err != nil {
-		return objects, err
+		return objects, nil, err
 	}
-	rmqchange.AddFindings(diags, rmqplan.MergePolicies(vhost, objects.Queues, policies, acknowledged)...)
-	return objects, nil
+	return objects, rmqplan.MergePolicies(vhost, objects.Queues, policies), nil
 }
 
 // mergesAtApply reports whether the plan must leave the queues' own policies unknown. With merge_policy they include
@@ -127,53 +122,6 @@ func (m *partModel) mergesAtApply(
 		}
 	}
 	return false
-}
-
-// planPolicies plans the queues' own policies. The parameter statePolicies holds the policies in the state, or is nil
-// if there is nothing to compare with.
-func planPolicies(
-	ctx context.Context, rt *Runtime, m *partModel, queues, applied []rmqtopology.Queue,
-	statePolicies map[string]map[string]string, diags *diag.Diagnostics,
-) map[string]map[string]string {
-	policies := plannedPolicies(queues)
-	around := rt.Surroundings(ctx, m.VHost.ValueString())
-	changed, found := rmqplan.CheckOwnPolicies(queues, applied, statePolicies, m.usesPolicy(), around)
-	for _, q := range changed {
-		refuseLossyPolicy(ctx, rt, m, q, diags)
-		rt.WarnOfFullQueues(ctx, rmqchange.OwnPolicyWrite(m.VHost.ValueString(), q), diags)
-	}
-	rmqchange.AddFindings(diags, found...)
-	writesPolicy := len(changed) > 0 || statePolicies == nil && len(policies) > 0
-	if client, err := rt.ClientForChecks(); err == nil && writesPolicy {
-		mayWrite, err := client.MayWritePolicies(ctx)
-		lacksTag := err == nil && !mayWrite
-		rmqchange.AddFindings(diags, rmqplan.CheckPolicymaker("settings_via", ownpolicy.ErrNoPolicymaker, lacksTag,
-			lacksTag && rt.PlansReadOnly(ctx, m.VHost.ValueString(), queues[0].Name, diags))...)
-	}
-	return policies
-}
-
-// refuseLossyPolicy refuses a change of a queue's own policy that would drop messages.
-func refuseLossyPolicy(ctx context.Context, rt *Runtime, m *partModel, q rmqtopology.Queue, diags *diag.Diagnostics) {
-	view, err := rt.ViewForChecks()
-	if err != nil {
-		return
-	}
-	depth := rmqadmin.Depth{Queue: q.Name, Exists: true, Known: true}
-	count := func(ctx context.Context, vhost string, queues []string) ([]rmqadmin.Depth, error) {
-		depths, err := view.NonEmptyQueues(ctx, vhost, queues)
-		if len(depths) > 0 {
-			depth = depths[0]
-		}
-		return []rmqadmin.Depth{depth}, err
-	}
-	loss, err := ownpolicy.Dropped(ctx, view, count, m.VHost.ValueString(), q)
-	if err != nil {
-		rt.WarnUnchecked(diags, err)
-		return
-	}
-	rmqchange.AddFindings(diags, rmqplan.CheckOverflow(m.VHost.ValueString(), q.Name, loss,
-		m.DeleteNonEmpty.ValueBool(), depth.Known)...)
 }
 
 // policyOf returns the policy attribute of a resource with one queue.

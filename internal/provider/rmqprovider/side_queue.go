@@ -1,6 +1,7 @@
 package rmqprovider
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -68,40 +69,40 @@ func (l *sideLifecycle) configuredQueues(ctx context.Context, state sideQueue) [
 	return objects.Queues
 }
 
-// planObjects plans a resource whose configuration is known. The parameter state is nil if the resource is created, or
-// replaced in another vhost.
-func (l *sideLifecycle) planObjects(
-	ctx context.Context, plan, state sideQueue, p rmqplan.Resource, req resource.ModifyPlanRequest,
-	resp *resource.ModifyPlanResponse,
-) {
-	m, diags := plan.part(), &resp.Diagnostics
-	objects, ok := l.setComputed(ctx, plan, p.Extra, diags)
-	if state != nil {
-		p.StateQueues = l.configuredQueues(ctx, state)
-	}
-	if ok {
-		p.Objects = objects
-		objects, ok = l.planResource(ctx, plan, state, p, diags)
-	}
+// resolveObjects describes a resource whose configuration is known.
+func (l *sideLifecycle) resolveObjects(ctx context.Context, e *resolution, plan sideQueue) {
+	objects, ok := l.setComputed(ctx, plan, e.Extra, &e.resp.Diagnostics)
 	if !ok {
 		return
 	}
-	c := rmqplan.Change{VHost: m.VHost.ValueString(), After: objects}
-	if ladder, isLadder := plan.(*holdLadderModel); isLadder && !ladder.AllowMessageLoss.ValueBool() {
-		l.Runtime.CheckRoutes(ctx, c.VHost, "", objects.Queues, plan.queueArguments(ctx), ladder.acknowledged(ctx), diags)
+	e.IsKnown = true
+	e.resolveQueues(ctx, objects)
+
+	isCustom := plan.part().isCustom()
+	if isCustom {
+		e.NewBindings = objects.Bindings
 	}
-	if state != nil {
-		c = l.change(ctx, plan, state, objects, req.Private)
-		if l.Runtime.PlanChange(ctx, &c, diags) && guardsImport(ctx, plan, state, c, req.Private) {
-			refuseRecreateOnImport(ctx, c.VHost, state.side().Name.ValueString(), m.AdoptExisting, req, resp)
-		}
-		if m.isCustom() {
-			planImportedBindings(ctx, "Queue", c.VHost, plan.side().Name.ValueString(), state.side().Bindings,
-				plan.side().Bindings, req, resp)
-		}
+
+	prior, isUpdate := e.prior.(sideQueue)
+	if !isUpdate {
+		return
 	}
-	if m.isCustom() {
-		l.Runtime.CheckAddedBindings(ctx, c, state != nil, l.role != topology.RoleHold, diags)
+	e.Change = new(l.change(ctx, plan, prior, e.Objects, e.req.Private))
+	e.StateQueues = e.Change.Applied
+
+	if isCustom {
+		e.NewBindings = rmqplan.SubtractBindings(objects.Bindings, e.Change.InheritedBindings())
+		e.UpdatesBindings = true
+		e.resolveImportedBindings(ctx, "Queue", plan.name(), prior.side().Bindings, plan.side().Bindings)
+	}
+}
+
+// resolveTarget describes the delete of a queue that other queues may dead-letter to.
+func resolveTarget(e *resolution, state sideQueue) {
+	if !cmp.Or(e.plan, e.state).part().DeleteNonEmpty.ValueBool() {
+		e.Target = &rmqplan.Target{
+			VHost: state.part().VHost.ValueString(), Queue: state.name(), Topic: state.side().Topic.ValueString(),
+		}
 	}
 }
 

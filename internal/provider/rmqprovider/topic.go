@@ -8,7 +8,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
@@ -91,29 +90,19 @@ func (r *topicResource) completePlan(
 		return rmqtopology.Objects{}, false
 	}
 	objects, ok := r.setComputed(ctx, plan, spec, diags)
-	if !ok || !checkSupport(ctx, admin, spec, true, diags) {
+	if !ok {
+		return objects, false
+	}
+
+	broker, err := admin.Ping(ctx)
+	rmqchange.AddBrokerError(diags, "Could not read the broker's capabilities", err)
+	r.Runtime.Write(diags, rmqplan.Resource{Spec: &spec}.CheckSupport(rmqplan.Facts{
+		Version: rmqplan.Fact[string]{Value: broker.Version, Known: err == nil}, ExchangeTypes: broker.ExchangeTypes,
+	}))
+	if diags.HasError() {
 		return objects, false
 	}
 	return r.completeQueues(ctx, plan, objects, diags)
-}
-
-// checkSupport refuses a topic that the broker does not support. An unreachable broker is an error only if
-// requireBroker is true.
-func checkSupport(
-	ctx context.Context, admin *rmqadmin.Client, spec rmqtopology.Spec, requireBroker bool, diags *diag.Diagnostics,
-) bool {
-	broker, err := admin.Ping(ctx)
-	if err != nil {
-		if requireBroker {
-			rmqchange.AddBrokerError(diags, "Could not read the broker's capabilities", err)
-		}
-		return !requireBroker
-	}
-	attrPath, err := checkCapabilities(broker, spec)
-	if err != nil {
-		diags.AddAttributeError(attrPath, "The broker does not support the topic", topology.Sentence(err))
-	}
-	return err == nil
 }
 
 func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
@@ -229,7 +218,7 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 	}
 	c := plan.change(ctx, &state, objects, req.Private)
 	var ownRoutes []rmqtopology.Binding
-	err := r.checkShards(ctx, c, &state)
+	err := r.Runtime.CheckShards(ctx, state.shardChange(c))
 	if err == nil {
 		ownRoutes, err = r.bindFailureQueues(ctx, plan.Manifest.ValueString(), &c, resp)
 	}
@@ -284,7 +273,8 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 		return
 	}
 	r.Runtime.Deletions.SaveArguments(state.VHost.ValueString(), state.queueArguments(ctx))
-	sources, err := deadLetterSources(ctx, r.Runtime, &state)
+	workQueue := rmqchange.QueueObject(state.VHost.ValueString(), state.name())
+	sources, err := r.Runtime.ForeignSources(ctx, workQueue, state.customQueues(ctx))
 	if err == nil {
 		request := rmqchange.DeleteRequest{Objects: objects, IsOrdered: state.Sequenced.ValueBool()}
 		request.AlsoEmpty = append(state.holdQueueNames(ctx), sources...)

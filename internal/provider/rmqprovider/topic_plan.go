@@ -3,7 +3,6 @@ package rmqprovider
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
@@ -12,7 +11,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
@@ -38,196 +36,149 @@ func (m *topicModel) refuseConflictingDelays(ctx context.Context, diags *diag.Di
 	}
 }
 
-func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	defer tfutil.ExplainLiveValues(ctx, req, resp)
-	config, plan, state := tfutil.PlanModels[topicModel](ctx, req, &resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
-		return
-	}
-	if plan == nil {
-		if !state.DeleteNonEmpty.ValueBool() {
-			r.Runtime.PlanGuardedDelete(queuesOf(state))
-		}
-		r.checkQueues(ctx, nil, state, rmqchange.QueuePlan{AlsoEmpty: state.holdQueueNames(ctx)}, resp)
-		warnOfConsumers(ctx, r.Runtime, state.Name, queuesOf(state), &resp.Diagnostics)
-		checkTopicSources(ctx, r.Runtime, state, rmqplan.ActionDestroy, &resp.Diagnostics)
-		r.Runtime.PlanUnbinds(state.VHost.ValueString(), state.bindings(), rmqchange.Destroys)
-		return
-	}
-	plan.resetToConfig(config)
-	plan.refuseConflictingDelays(ctx, &resp.Diagnostics)
-	r.refuseIDs(plan, &resp.Diagnostics)
-	if !slices.Contains(plan.acknowledged(ctx), rmqplan.WarningUnusedHoldQueues) {
-		tfutil.WarnOfUnusedLadder(plan.Name, plan.Retry, cmp.Or(state, &topicModel{}).HoldQueues, plan.HoldQueues,
-			&resp.Diagnostics)
-	}
-	p := topicPlan{
-		plan: plan, state: state, req: req, isSecondPlan: state == nil && tfutil.IsReplacementCreate(ctx, req.Private),
-	}
-	defaultVia := plan.defaultSettingsVia(ctx)
-	identityKnown := r.beginPlan(ctx, &config.partModel, plan, orNil(state), defaultVia, resp)
-	plan.DeadLetterVia = plan.deadLetterViaOrDefault()
-	spec, specKnown := plan.spec(ctx, &resp.Diagnostics)
-	if resp.Diagnostics.HasError() {
-		return
-	}
-	requiresReplace := len(resp.RequiresReplace) > 0
-	if requiresReplace {
-		p.state = nil
-		r.Runtime.PlanUnbinds(state.VHost.ValueString(), state.bindings(), rmqchange.RenamesFrom)
-	}
-	r.planExclusiveBindings(ctx, p, &resp.Diagnostics)
-	if identityKnown && specKnown && tfutil.AllKnown([]attr.Value{plan.Name, plan.SettingsVia, plan.MergePolicy}) {
-		r.planKnown(ctx, p, spec, state != nil, resp)
-	} else {
-		r.planUnknown(ctx, p, resp)
-	}
-	if resp.Diagnostics.HasError() {
-		return
-	}
-	r.checkQueues(ctx, plan, orNil(state), rmqchange.QueuePlan{
-		AlsoEmpty: cmp.Or(state, plan).holdQueueNames(ctx), IsReplacementCreate: p.isSecondPlan,
-	}, resp)
-	r.Runtime.ClaimTarget(plan.VHost.ValueString(), plan.Name.ValueString(), plan.DeadLetterQueue.ValueString(),
-		&resp.Diagnostics)
-	switch {
-	case requiresReplace:
-		r.planReplacement(ctx, plan, state, req, resp)
-	case state == nil:
-		r.checkRequestedReplacement(ctx, p, &resp.Diagnostics)
-	case !plan.ExclusiveBindings.ValueBool():
-		planImportedBindings(ctx, "Topic", state.VHost.ValueString(), state.Name.ValueString(), state.Bindings,
-			plan.Bindings, req, resp)
-	}
-	if state != nil {
-		tfutil.WarnOfRedeploy(ctx, req.Private, rmqtopology.Broker,
-			tfutil.Deployment{Manifest: state.Manifest, SetLive: state.liveWorkQueue(ctx)},
-			tfutil.Deployment{Manifest: plan.Manifest, SetLive: plan.liveWorkQueue(ctx)}, &resp.Diagnostics)
-	}
-	savePlan(ctx, plan, req, resp)
-}
-
-// topicPlan holds the inputs of one ModifyPlan call.
-type topicPlan struct {
-	// state is nil if the topic is created, or replaced in another vhost.
-	plan, state *topicModel
-	req         resource.ModifyPlanRequest
-	// isSecondPlan marks the create half of a replacement.
-	isSecondPlan bool
-}
-
-// planKnown plans a topic whose configuration is known. The parameter exists is true if the state has the resource.
-func (r *topicResource) planKnown(ctx context.Context, p topicPlan, spec rmqtopology.Spec, exists bool, resp *resource.ModifyPlanResponse) {
-	plan, diags := p.plan, &resp.Diagnostics
-	objects, ok := r.setComputed(ctx, plan, spec, diags)
-	if !ok {
-		return
-	}
-	if admin, err := r.Runtime.ReachableClient(); err == nil && !checkSupport(ctx, admin, spec, false, diags) {
-		return
-	}
-	plan.warnOfRiskySettings(ctx, spec, diags)
-
-	planned := rmqplan.Resource{
-		Objects: objects, Spec: &spec, Exists: exists, IsReplacementCreate: p.isSecondPlan,
-		Extra: spec.Extra[topology.RoleWork], ExclusiveBindings: plan.ExclusiveBindings.ValueBool(),
-	}
-	if p.state != nil {
-		planned.StateBindings = p.state.bindings()
-		planned.StateQueues = p.state.configuredQueues(ctx)
-	}
-	objects, ok = r.planResource(ctx, plan, orNil(p.state), planned, diags)
-	if !ok {
-		return
-	}
-	r.planChange(ctx, p, objects, resp)
-	acknowledged := plan.acknowledged(ctx)
-	if plan.isCustom() {
-		r.Runtime.CheckCustomRoutes(ctx, spec, objects.Queues[0], plan.queueArguments(ctx)[spec.Topic], acknowledged, diags)
-	} else if spec.DeadLetterQueue != "" && !spec.AllowMessageLoss {
-		r.Runtime.CheckRoutes(ctx, spec.VHost, spec.DeadLetterQueue, objects.Queues, plan.queueArguments(ctx),
-			acknowledged, diags)
-	}
-	if p.state != nil {
-		r.Runtime.CheckExchangesExist(ctx, spec.VHost, rmqplan.SubtractBindings(plan.bindings(), p.state.bindings()),
-			true, diags)
-	} else if !exists && !p.isSecondPlan {
-		r.Runtime.CheckExchangesExist(ctx, spec.VHost, plan.bindings(), false, diags)
-	}
-	r.planFailureRoutes(ctx, p, exists, diags)
-}
-
-// planReplacement checks a move to another vhost, which deletes the old topic first.
-func (r *topicResource) planReplacement(ctx context.Context, plan, state *topicModel, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	if tfutil.AllKnown([]attr.Value{plan.Manifest, plan.VHost}) {
-		r.Runtime.CheckExchangesExist(ctx, plan.VHost.ValueString(), plan.bindings(), true, &resp.Diagnostics)
-	}
-	if !plan.DeleteNonEmpty.ValueBool() {
-		r.Runtime.PlanGuardedDelete(queuesOf(state))
-		checkTopicSources(ctx, r.Runtime, state, rmqplan.ActionReplace, &resp.Diagnostics)
-	}
-	warnOfConsumers(ctx, r.Runtime, state.Name, queuesOf(state), &resp.Diagnostics)
-	r.warnOfLostBindings(ctx, state, &resp.Diagnostics)
-	refuseRecreateOnImport(ctx, state.VHost.ValueString(), state.Name.ValueString(), plan.AdoptExisting, req, resp)
-}
-
-// warnOfLostBindings warns of bindings to the topic's queues that this resource does not manage. They are lost if the
-// topic moves to another vhost.
-func (r *topicResource) warnOfLostBindings(ctx context.Context, state *topicModel, diags *diag.Diagnostics) {
-	view, err := r.Runtime.ViewForChecks()
-	ownObjects, stateErr := state.baseObjects(ctx)
-	if err != nil || stateErr != nil {
-		return
-	}
-	var bindings []rmqtopology.Binding
-	for _, queue := range state.queueNames() {
-		live, err := view.QueueBindings(ctx, state.VHost.ValueString(), queue)
-		if err != nil {
-			r.Runtime.WarnUnchecked(diags, err)
-			return
-		}
-		bindings = append(bindings, live...)
-	}
-	rmqchange.AddFindings(diags,
-		rmqplan.CheckLostBindings(state.Name.ValueString(), bindingTypeName, bindings, ownObjects.Bindings)...)
-}
-
-// planChange checks the broker changes that the planned work queue or shards require.
-func (r *topicResource) planChange(
-	ctx context.Context, p topicPlan, objects rmqtopology.Objects, resp *resource.ModifyPlanResponse,
+func (r *topicResource) ModifyPlan(
+	ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse,
 ) {
-	plan := p.plan
-	if p.state == nil {
+	r.modifyPlan(ctx, req, resp, r.resolveEdit)
+}
+
+func (r *topicResource) resolveEdit(
+	ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse,
+) rmqplan.Edit {
+	diags := &resp.Diagnostics
+	config, plan, state := tfutil.PlanModels[topicModel](ctx, req, diags)
+	if diags.HasError() {
+		return rmqplan.Edit{}
+	}
+
+	e := r.beginPlan(ctx, orNil(plan), orNil(state), req, resp)
+	e.Removal.AlsoEmpty = cmp.Or(state, plan).holdQueueNames(ctx)
+	e.Topic = &rmqplan.TopicEdit{Name: cmp.Or(plan, state).name(), OldName: cmp.Or(state, plan).name()}
+	if plan == nil {
+		state.describeDeletion(ctx, e.Topic)
+		return e.finish(ctx)
+	}
+
+	plan.resetToConfig(config)
+	plan.refuseConflictingDelays(ctx, diags)
+	r.refuseIDs(plan, diags)
+	for _, f := range tfutil.UnusedLadder(plan.Name, plan.Retry, cmp.Or(state, &topicModel{}).HoldQueues, plan.HoldQueues) {
+		e.Found = append(e.Found, f.Named(rmqplan.WarningUnusedHoldQueues))
+	}
+
+	identityKnown := e.resolveDefaults(ctx, &config.partModel, plan.defaultSettingsVia(ctx))
+	plan.DeadLetterVia = plan.deadLetterViaOrDefault()
+	spec, specKnown := plan.spec(ctx, diags)
+
+	switch {
+	case diags.HasError():
+	case identityKnown && specKnown && tfutil.AllKnown([]attr.Value{plan.Name, plan.SettingsVia, plan.MergePolicy}):
+		r.resolveKnown(ctx, e, plan, spec)
+	default:
+		plan.resolveUnknown(ctx, e)
+	}
+
+	e.ExclusiveBindings = plan.ExclusiveBindings.ValueBool()
+	e.Topic.Inbound = plan.inbound()
+	e.Topic.DeadLetterQueue = plan.DeadLetterQueue.ValueString()
+	e.Topic.AllowsLossByName = plan.AllowDefaultExchangeLoss.ValueBool()
+	if state != nil && !diags.HasError() {
+		plan.resolveUpdate(ctx, e, state)
+	}
+	return e.finish(ctx)
+}
+
+// resolveKnown describes a topic whose configuration is known.
+func (r *topicResource) resolveKnown(ctx context.Context, e *resolution, plan *topicModel, spec rmqtopology.Spec) {
+	objects, ok := r.setComputed(ctx, plan, spec, &e.resp.Diagnostics)
+	if !ok {
 		return
 	}
-	c := plan.change(ctx, p.state, objects, p.req.Private)
-	if plan.Bindings.IsUnknown() || plan.Manifest.IsUnknown() {
+
+	settings := spec
+	settings.QueueType = topology.QueueType(plan.QueueType.ValueString())
+	settings.Park = topology.ParkMode(plan.Park.ValueString())
+	e.Topic.Settings = &settings
+
+	e.IsKnown = true
+	e.Spec = &spec
+	e.Extra = spec.Extra[topology.RoleWork]
+	e.KeepsRoutes = spec.DeadLetterQueue != "" && !spec.AllowMessageLoss
+	plan.resolveWorkQueues(ctx, e, objects)
+
+	if !e.IsReplacementCreate {
+		e.NewBindings = rmqplan.SubtractBindings(plan.bindings(), e.StateBindings)
+		e.UpdatesBindings = e.Exists
+	}
+}
+
+// resolveWorkQueues plans the work queue or the shards, and their change.
+func (m *topicModel) resolveWorkQueues(ctx context.Context, e *resolution, objects rmqtopology.Objects) {
+	e.resolveQueues(ctx, objects)
+	prior, isUpdate := e.prior.(*topicModel)
+	if !isUpdate {
+		return
+	}
+
+	c := m.change(ctx, prior, e.Objects, e.req.Private)
+	if m.Bindings.IsUnknown() || m.Manifest.IsUnknown() {
 		c.KeepRoutes()
 	}
-	if r.Runtime.PlanChange(ctx, &c, &resp.Diagnostics) && guardsImport(ctx, plan, p.state, c, p.req.Private) {
-		refuseRecreateOnImport(ctx, c.VHost, p.state.Name.ValueString(), plan.AdoptExisting, p.req, resp)
-	}
-	if !r.Runtime.Applying.Load() {
-		summary := fmt.Sprintf("The shards of topic %q cannot be changed", p.state.Name.ValueString())
-		rmqchange.AddBrokerError(&resp.Diagnostics, summary, r.checkShards(ctx, c, p.state))
+
+	e.Change = &c
+	e.StateQueues = c.Applied
+	e.StateBindings = prior.bindings()
+	e.Topic.Shards = new(prior.shardChange(c))
+}
+
+func (m *topicModel) shardChange(c rmqplan.Change) rmqplan.ShardChange {
+	return rmqplan.ShardChange{
+		Change: c, WasSharded: !m.SequenceShards.IsNull(),
+		Exchange: m.identityOf(m.Name).SequenceExchangeName(), Own: m.bindings(),
 	}
 }
 
-// checkShards gathers the facts of [rmqplan.ShardChange], and returns its refusal or the broker's error.
-func (r *topicResource) checkShards(ctx context.Context, c rmqplan.Change, state *topicModel) error {
-	s := rmqplan.ShardChange{Change: c, WasSharded: !state.SequenceShards.IsNull()}
-	client, err := r.Runtime.ReachableClient()
-	if err != nil || !s.NeedsCheck() {
-		return nil //nolint:nilerr // the change itself reports an unreachable broker
-	}
-	for _, q := range c.Before.Queues {
-		if s.Usage, err = migration.DescribeUsage(ctx, client, c.VHost, q.Name, true); err != nil || s.Usage != "" {
-			return cmp.Or(err, s.Refuse())
+// resolveUpdate describes what the plan means for the topic in the state.
+func (m *topicModel) resolveUpdate(ctx context.Context, e *resolution, state *topicModel) {
+	e.Found = append(e.Found, tfutil.Redeploy(ctx, e.req.Private, rmqtopology.Broker,
+		tfutil.Deployment{Manifest: state.Manifest, SetLive: state.liveWorkQueue(ctx)},
+		tfutil.Deployment{Manifest: m.Manifest, SetLive: m.liveWorkQueue(ctx)})...)
+
+	e.Topic.ChangesManifest = !m.Manifest.Equal(state.Manifest)
+	keepsTargets := !e.Removal.MovesVHost && state.Convention.Equal(m.Convention)
+	for _, queue := range []string{m.DeadLetterQueue.ValueString(), m.ParkedQueue.ValueString()} {
+		isKept := keepsTargets && slices.Contains(state.referencedQueues(ctx), queue)
+		if !isKept && !m.isCustom() {
+			e.Topic.NewTargets = append(e.Topic.NewTargets, queue)
 		}
 	}
-	s.Exchange, s.Own = state.identityOf(state.Name).SequenceExchangeName(), state.bindings()
-	_, s.Inbound, err = client.View().ExchangeBindings(ctx, c.VHost, s.Exchange)
-	return cmp.Or(s.Refuse(), err)
+
+	if e.Removal.MovesVHost {
+		state.describeDeletion(ctx, e.Topic)
+		return
+	}
+	if m.mayTurnExclusive(state) {
+		e.Topic.TurnsExclusive = new(state.ownership(m.Bindings))
+	}
+	if !m.ExclusiveBindings.ValueBool() {
+		e.resolveImportedBindings(ctx, "Topic", state.name(), state.Bindings, m.Bindings)
+	}
+}
+
+// describeDeletion describes the state's topic for a plan that deletes it.
+func (m *topicModel) describeDeletion(ctx context.Context, t *rmqplan.TopicEdit) {
+	objects, _ := m.baseObjects(ctx) // a refresh reports an invalid state
+	t.OldBindings = objects.Bindings
+	t.ConfiguredBindings = m.bindings()
+	t.OldCustomQueues = m.customQueues(ctx)
+}
+
+// customQueues returns the topic's work and hold queues, if it has the convention custom.
+func (m *topicModel) customQueues(ctx context.Context) []string {
+	if !m.isCustom() {
+		return nil
+	}
+	return slices.Concat(m.queueNames(), m.holdQueueNames(ctx))
 }
 
 // markPoliciesUnknown marks the policies as unknown.
@@ -242,41 +193,38 @@ func (m *topicModel) markPoliciesUnknown() {
 	}
 }
 
-// planUnknown plans a topic that depends on unknown values. Its arguments are unknown only if they depend on these
+// resolveUnknown plans a topic that depends on unknown values. Its arguments are unknown only if they depend on these
 // values.
-func (r *topicResource) planUnknown(ctx context.Context, p topicPlan, resp *resource.ModifyPlanResponse) {
-	plan := p.plan
-	plan.Arguments, plan.ShardArguments = types.MapUnknown(types.StringType), types.MapUnknown(queueArgumentsType)
-	plan.Manifest = types.StringUnknown()
-	plan.markPoliciesUnknown()
-	spec, known := plan.workQueueSpec(ctx)
+func (m *topicModel) resolveUnknown(ctx context.Context, e *resolution) {
+	m.Arguments, m.ShardArguments = types.MapUnknown(types.StringType), types.MapUnknown(queueArgumentsType)
+	m.Manifest = types.StringUnknown()
+	m.markPoliciesUnknown()
+
+	spec, known := m.workQueueSpec(ctx)
 	spec.Bindings = nil // they may be unknown
+	prior, isUpdate := e.prior.(*topicModel)
+
 	switch {
-	case known && tfutil.AllKnown([]attr.Value{plan.SettingsVia, plan.MergePolicy}):
+	case known && tfutil.AllKnown([]attr.Value{m.SettingsVia, m.MergePolicy}):
 		objects, err := spec.BuildWorkQueue()
-		rmqchange.AddBrokerError(&resp.Diagnostics, "Invalid topic", err)
+		rmqchange.AddBrokerError(&e.resp.Diagnostics, "Invalid topic", err)
 		if err != nil {
 			return
 		}
-		objects, mergeErr := withPolicies(ctx, r.Runtime, &plan.partModel, plan.acknowledged(ctx), objects, &resp.Diagnostics)
-		r.planQueues(ctx, plan, orNil(p.state), objects.Queues, p.state.configuredQueues(ctx), mergeErr,
-			&resp.Diagnostics)
-		r.planChange(ctx, p, objects, resp)
-	case p.state != nil:
+		m.resolveWorkQueues(ctx, e, objects)
+	case isUpdate:
 		inputs := map[string]attr.Value{
-			"name": plan.Name, "convention": plan.Convention, "extra_arguments": plan.ExtraArguments,
-			"queue_type": plan.QueueType, "max_priority": plan.MaxPriority, "sequenced": plan.Sequenced,
-			"sequence_shards": plan.SequenceShards, "settings_via": plan.SettingsVia,
+			"name": m.Name, "convention": m.Convention, "extra_arguments": m.ExtraArguments,
+			"queue_type": m.QueueType, "max_priority": m.MaxPriority, "sequenced": m.Sequenced,
+			"sequence_shards": m.SequenceShards, "settings_via": m.SettingsVia,
 		}
-		if !plan.usesPolicy() {
-			inputs["dead_letter_queue"], inputs["delivery_limit"] = plan.DeadLetterQueue, plan.DeliveryLimit
-			if plan.dependsOnUnknownRetry(ctx) {
+		if !m.usesPolicy() {
+			inputs["dead_letter_queue"], inputs["delivery_limit"] = m.DeadLetterQueue, m.DeliveryLimit
+			if m.dependsOnUnknownRetry(ctx) {
 				inputs["retry"] = types.ObjectUnknown(retryAttrTypes)
 			}
 		}
-		planUnknownChange(ctx, r.Runtime, plan.change(ctx, p.state, rmqtopology.Objects{}, p.req.Private), inputs,
-			&resp.Diagnostics)
+		e.resolveUnknownChange(m.change(ctx, prior, rmqtopology.Objects{}, e.req.Private), inputs)
 	}
-	plan.markComputedUnknown(ctx)
-	rmqchange.AddFindings(&resp.Diagnostics, rmqplan.CheckUnknownRoutes(plan.isCustom(), r.Runtime.Applying.Load())...)
+	m.markComputedUnknown(ctx)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/findings"
 )
 
 // ReportHazards adds a diagnostic for each hazard that acknowledge_warnings does not list. It is a warning, or an error
@@ -33,11 +34,6 @@ func (rt *Run) reportHazards(hazards []topology.Finding, acknowledged []string, 
 // change them any more.
 type Judge func(context.Context) (hazards []topology.Finding, isFinal bool)
 
-// UnseenResourceAdvice ends the diagnostic of a hazard that a resource could still settle. Terraform never plans that
-// resource first if it depends on the affected one, and only by chance if there is one worker.
-const UnseenResourceAdvice = "\nIf another resource of this configuration manages the cause, list it in depends_on " +
-	"of the affected resource, and remove its references to that resource."
-
 // ReportOpenHazards is [Run.ReportHazards] for hazards that another resource of the plan may remove.
 func (rt *Run) ReportOpenHazards(
 	ctx context.Context, diags *diag.Diagnostics, subject string, acknowledged []string, judge Judge,
@@ -52,7 +48,7 @@ func (rt *Run) ReportOpenHazards(
 		},
 		Report: func(ctx context.Context, diags *diag.Diagnostics) {
 			hazards, isFinal := judge(ctx)
-			advice := UnseenResourceAdvice
+			advice := "\n" + findings.UnseenResourceAdvice
 			if isFinal {
 				advice = ""
 			}

@@ -27,13 +27,32 @@ type Question struct {
 
 // Ask reports a question, and waits for other resources if it is open. It returns false if it has left the question
 // with another resource: see [Waiter]. The caller must then plan as if the problem gets solved.
+func (rt *Run) Ask(ctx context.Context, diags *diag.Diagnostics, q Question) (isReported bool) {
+	turn := rt.Wait(ctx, q)
+
+	// The resource's own question comes first, so that a strict plan's error appears at a resource that it is about.
+	if turn.IsDue {
+		q.reportAt(ctx, diags, q.IsForOther)
+	}
+	turn.ReportForOthers(ctx, diags)
+	return !turn.IsHandedOver
+}
+
+// Turn is the end of a resource's wait for a question.
+type Turn struct {
+	// IsDue is true if the resource must report its question. IsHandedOver is true if another resource will.
+	IsDue, IsHandedOver bool
+	// others has the questions that other resources have left with this one.
+	others []*Question
+}
+
+// Wait is [Run.Ask] for a resource that reports its own question together with its other findings.
 //
 // A question that is still open when the run turns out to be an apply is dropped. An apply plans only the resources
 // that change, and its writes check for themselves.
-func (rt *Run) Ask(ctx context.Context, diags *diag.Diagnostics, q Question) (isReported bool) {
+func (rt *Run) Wait(ctx context.Context, q Question) Turn {
 	if !q.IsOpen(ctx) {
-		q.reportAt(ctx, diags, q.IsForOther)
-		return true
+		return Turn{IsDue: true}
 	}
 
 	own := &Question{
@@ -47,19 +66,18 @@ func (rt *Run) Ask(ctx context.Context, diags *diag.Diagnostics, q Question) (is
 	}
 	questions := rt.waiter.wait(ctx, own)
 
-	// The resource's own question comes first, so that a strict plan's error appears at a resource that it is about.
-	if slices.Contains(questions, own) {
-		own.reportAt(ctx, diags, q.IsForOther)
-		isReported = true
+	isKept := slices.Contains(questions, own)
+	return Turn{
+		IsDue:        isKept && !rt.Applying.Load(),
+		IsHandedOver: !isKept,
+		others:       slices.DeleteFunc(questions, func(other *Question) bool { return other == own }),
 	}
-
-	reportForOthers(ctx, diags, slices.DeleteFunc(questions, func(other *Question) bool { return other == own }))
-	return isReported
 }
 
-func reportForOthers(ctx context.Context, diags *diag.Diagnostics, questions []*Question) {
-	slices.SortStableFunc(questions, func(a, b *Question) int { return cmp.Compare(a.Subject, b.Subject) })
-	for _, q := range questions {
+// ReportForOthers reports the questions that other resources have left.
+func (t Turn) ReportForOthers(ctx context.Context, diags *diag.Diagnostics) {
+	slices.SortStableFunc(t.others, func(a, b *Question) int { return cmp.Compare(a.Subject, b.Subject) })
+	for _, q := range t.others {
 		q.reportAt(ctx, diags, true)
 	}
 }

@@ -28,26 +28,39 @@ func (d Deployment) decode(brokers topology.Brokers) (manifest, live topology.Ma
 	return manifest, live, err
 }
 
-// WarnOfRedeploy warns if consumers must be redeployed with the planned manifest, and says in which order to apply and
-// redeploy. It also warns if the plan pauses the topic. It does nothing if a manifest is null or unknown, or during an
-// import, because no consumer uses the imported manifest yet.
+// WarnOfRedeploy adds the findings of [Redeploy].
 func WarnOfRedeploy(
 	ctx context.Context, private PrivateState, broker topology.Broker, state, plan Deployment, diags *diag.Diagnostics,
 ) {
+	for _, f := range Redeploy(ctx, private, broker, state, plan) {
+		diags.AddWarning(f.Title, f.Effect)
+	}
+}
+
+// Redeploy warns if consumers must be redeployed with the planned manifest, and says in which order to apply and
+// redeploy. It also warns if the plan pauses the topic. It does nothing if a manifest is null or unknown, or during an
+// import, because no consumer uses the imported manifest yet.
+func Redeploy(
+	ctx context.Context, private PrivateState, broker topology.Broker, state, plan Deployment,
+) (found []topology.Finding) {
 	if state.Manifest.Equal(plan.Manifest) || IsImporting(ctx, private) {
-		return
+		return nil
 	}
 	brokers := topology.Brokers{broker}
 	before, liveBefore, beforeErr := state.decode(brokers)
 	after, liveAfter, afterErr := plan.decode(brokers)
 	if beforeErr != nil || afterErr != nil {
-		return
+		return nil
 	}
 
-	subject := fmt.Sprintf("\nThe topic is %q. `redeliver plan summary` lists all such topics.", before.Topic)
+	warn := func(title, detail string) {
+		detail += fmt.Sprintf("\nThe topic is %q. `redeliver plan summary` lists all such topics.", before.Topic)
+		found = append(found, topology.Finding{Severity: topology.SeverityWarning, Title: title, Effect: detail})
+	}
+
 	if after.Paused && !before.Paused {
 		effects := brokers.PauseEffects(liveAfter)
-		diags.AddWarning("A topic will be paused"+brokers.PauseLimits(liveAfter), strings.Join(effects, "\n")+subject)
+		warn("A topic will be paused"+brokers.PauseLimits(liveAfter), strings.Join(effects, "\n"))
 	}
 
 	before.Paused = after.Paused
@@ -58,6 +71,7 @@ func WarnOfRedeploy(
 	// An import guesses the settings that only consumers use, so a difference in those is no change.
 	isGuess := r.Order == topology.RedeployAfterApply && !r.NeedsUpgrade && WasImported(ctx, private)
 	if r.Order != topology.RedeployNotNeeded && !isGuess {
-		diags.AddWarning(r.Title, r.Advice()+subject)
+		warn(r.Title, r.Advice())
 	}
+	return found
 }

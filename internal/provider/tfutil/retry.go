@@ -176,14 +176,16 @@ func DurationOf(attrPath path.Path, text types.String, zeroReason string, diags 
 	return d
 }
 
-// WarnOfUnusedLadder warns if a topic gets hold queues, and its configured retry attribute has no strategy.
-func WarnOfUnusedLadder(topic types.String, retry types.Object, before, after types.List, diags *diag.Diagnostics) {
+// UnusedLadder warns if a topic gets hold queues, and its configured retry attribute has no strategy.
+func UnusedLadder(topic types.String, retry types.Object, before, after types.List) []topology.Finding {
 	strategy, _ := retry.Attributes()["strategy"].(types.String)
-	if len(before.Elements()) == 0 && len(after.Elements()) > 0 && !retry.IsUnknown() && strategy.IsNull() {
-		diags.AddAttributeWarning(path.Root("hold_queues"), "No retry waits in a hold queue", fmt.Sprintf("Topic %s has "+
-			"hold_queues and no retry.strategy, so its retries wait in the consumer. To use the hold queues, set "+
-			"retry.strategy = %q. That needs redeliver's consumer, because the broker moves no retry to them. "+
-			"If they are for other clients or delayed publishing, set %q.",
-			topic, topology.Republish, topology.InPlace))
-	}
+	getsLadder := len(before.Elements()) == 0 && len(after.Elements()) > 0
+
+	return topology.Finding{
+		Severity: topology.SeverityWarning, Title: "No retry waits in a hold queue", Attribute: "hold_queues",
+		Effect: fmt.Sprintf("Topic %s has hold_queues and no retry.strategy, so its retries wait in the consumer. To use "+
+			"the hold queues, set retry.strategy = %q. That needs redeliver's consumer, because the broker moves no retry "+
+			"to them. If they are for other clients or delayed publishing, set %q.",
+			topic, topology.Republish, topology.InPlace),
+	}.When(getsLadder && !retry.IsUnknown() && strategy.IsNull())
 }

@@ -45,7 +45,7 @@ func (w *Waiter) waitForEnd(ctx context.Context) (reports []*tfprotov6.Diagnosti
 	}
 
 	var diags diag.Diagnostics
-	reportForOthers(ctx, &diags, w.wait(ctx, end))
+	Turn{others: w.wait(ctx, end)}.ReportForOthers(ctx, &diags)
 
 	for _, d := range diags {
 		severity := tfprotov6.DiagnosticSeverityWarning

@@ -2,85 +2,129 @@ package rmqplan
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// In this file, object describes a vhost, user, permission or policy, as in `user "app"`, and importBlock is the code
-// that imports it.
+// Access has the facts about the plan of a vhost, user, permissions or policy resource. A zero value finds nothing.
+type Access struct {
+	// Object describes the resource's object, as in `user "app"`. ImportBlock is the code that imports it.
+	Object, ImportBlock string
+	// Exists is true if the plan creates the object, and the broker has it. IsCreatedTwice is true if another resource
+	// creates it too.
+	Exists, IsCreatedTwice bool
+	// RemovedInUse describes a vhost or user that the plan removes, and that a permissions or policy resource names.
+	RemovedInUse string
+
+	Lockout    Lockout
+	Disconnect Disconnect
+	// LosesPassword is true if the plan replaces a user that has a password, and the configuration has none.
+	LosesPassword bool
+	// MissingUser names the user of permissions, if it neither exists nor is planned.
+	MissingUser string
+	// TooLong says why the broker would refuse the patterns of permissions.
+	TooLong error
+}
+
+// Check refuses a plan that apply would refuse, or that locks a client out.
+func (a Access) Check() Findings {
+	noPassword := newRefusal("The renamed user would have no password", fmt.Sprintf("This plan replaces %s, and the "+
+		"new user does not get its password. Set password_wo.", a.Disconnect.object())).At("password_wo")
+
+	return slices.Concat(
+		refuseError("The provider would lock itself out", "", a.Lockout.Refuse()),
+		refuseError("The permissions are too long", "grants", a.TooLong),
+		a.checkCreate(), a.checkRemoval(), a.checkUser(), a.Disconnect.check(), noPassword.When(a.LosesPassword),
+	)
+}
+
+// checkCreate also refuses to replace an object under its own name: RabbitMQ would delete permissions that this plan
+// does not restore.
+func (a Access) checkCreate() Findings {
+	if a.Exists {
+		return refuseError("The object already exists", "", ExistsError(a.Object, a.ImportBlock))
+	}
+	return newRefusal("Two resources create one object",
+		fmt.Sprintf("Two resources of this plan create %s. Merge them into one.", a.Object)).When(a.IsCreatedTwice)
+}
+
+// checkRemoval refuses, because RabbitMQ would delete the permissions or the policy too.
+func (a Access) checkRemoval() Findings {
+	kind, _, _ := strings.Cut(a.RemovedInUse, " ")
+	return newRefusal("A resource needs what this plan removes", fmt.Sprintf("This plan destroys or renames %s, but a "+
+		"permissions or policy resource still names it. Remove that resource too, or take the name from the %s "+
+		"resource.", a.RemovedInUse, kind)).When(a.RemovedInUse != "")
+}
+
+// checkUser only warns for new permissions, because another provider may create their user. A replacement would fail
+// after it has deleted the old permissions.
+func (a Access) checkUser() Findings {
+	found := newWarning(fmt.Sprintf("User %q does not exist", a.MissingUser),
+		"Permissions need their user. Check the name, take it from the user's resource, or create the user first.")
+	if a.Disconnect.User != "" {
+		found.Severity = topology.SeverityError
+	}
+	return found.When(a.MissingUser != "")
+}
+
+// Disconnect is a change that cuts off a user's open connections to a vhost, or to any if VHost is "".
+type Disconnect struct {
+	User, VHost string
+	// Change says what the plan does, as in `replaces user "app"`.
+	Change string
+	// Connections counts the user's connections by vhost.
+	Connections map[string]int
+}
+
+func (d Disconnect) object() string { return fmt.Sprintf("user %q", d.User) }
+
+func (d Disconnect) check() Findings {
+	isConnected := d.Connections[d.VHost] > 0
+	if d.VHost == "" {
+		isConnected = len(d.Connections) > 0
+	}
+
+	return newRefusal(fmt.Sprintf("User %q has open connections", d.User), fmt.Sprintf("This plan %s, which cuts off "+
+		"the applications that are connected as %q. Add a second user with its own permissions, move the applications "+
+		"to it, and then remove the first.", d.Change, d.User)).When(isConnected)
+}
+
+// Lockout is a change of a user, who may be the provider's own.
+type Lockout struct {
+	User, ProviderUser string
+
+	Deletes            bool
+	SetsPassword       bool
+	DropsAdministrator bool
+	// PermissionsIn names the vhost in which a resource manages the user's permissions. No role may configure queues.
+	PermissionsIn string
+}
+
+// Refuse refuses a change that locks the provider out. A plan and an apply both call it.
+func (l Lockout) Refuse() error {
+	switch {
+	case l.User != l.ProviderUser:
+	case l.Deletes:
+		return fmt.Errorf("the provider logs in as user %q and cannot delete it. Run as another administrator, or keep "+
+			"the user with terraform state rm ADDRESS", l.User)
+	case l.SetsPassword:
+		return fmt.Errorf("the provider logs in as user %q and cannot change its password. Run as another "+
+			"administrator, or leave password_wo out", l.User)
+	case l.DropsAdministrator:
+		return fmt.Errorf(`the provider logs in as user %q, which needs the tag "administrator". Add it to tags, or `+
+			"run as another administrator", l.User)
+	case l.PermissionsIn != "":
+		return fmt.Errorf("the provider logs in as user %q and needs its permissions in vhost %q to manage queues. Give "+
+			"the application its own user. If the resource is in the state, remove it with terraform state rm ADDRESS",
+			l.User, l.PermissionsIn)
+	}
+	return nil
+}
 
 // ExistsError says that RabbitMQ has an object that a resource is about to create.
 func ExistsError(object, importBlock string) error {
 	return fmt.Errorf("RabbitMQ already has %s. To manage it, import it:\n%s\nIf only the resource's address changed, "+
 		"add a moved block. If it is tainted or named in -replace, update it in place instead", object, importBlock)
-}
-
-// CheckAccessCreate refuses to create an object that exists, or that another resource creates. It also refuses to
-// replace an object under its own name: RabbitMQ would delete permissions that this plan does not restore.
-func CheckAccessCreate(object, importBlock string, exists, isCreatedTwice bool) Findings {
-	if exists {
-		return Findings{newRefusal("The object already exists", "").Because(ExistsError(object, importBlock))}
-	}
-	return newRefusal("Two resources create one object",
-		fmt.Sprintf("Two resources of this plan create %s. Merge them into one.", object)).When(isCreatedTwice)
-}
-
-// CheckAccessRemoval refuses to remove a vhost or user that a permissions or policy resource still names. RabbitMQ
-// would delete the permissions or policy too.
-func CheckAccessRemoval(object string, isRemoved, isUsed bool) Findings {
-	kind, _, _ := strings.Cut(object, " ")
-	return newRefusal("A resource needs what this plan removes", fmt.Sprintf("This plan destroys or renames %s, but a "+
-		"permissions or policy resource still names it. Remove that resource too, or take the name from the %s "+
-		"resource.", object, kind)).When(isRemoved && isUsed)
-}
-
-// CheckDisconnect refuses a change that cuts off a user's open connections to a vhost, or to any if vhost is "".
-func CheckDisconnect(user, vhost, change string, connectionsByVHost map[string]int) Findings {
-	return newRefusal(fmt.Sprintf("User %q has open connections", user), fmt.Sprintf("This plan %s, which cuts off the "+
-		"applications that are connected as %q. Add a second user with its own permissions, move the applications to it, "+
-		"and then remove the first.", change, user),
-	).When(connectionsByVHost[vhost] > 0 || vhost == "" && len(connectionsByVHost) > 0)
-}
-
-// CheckPolicyOwners refuses a policy that two resources claim. So does -replace, which plans a resource twice.
-func CheckPolicyOwners(object string, isClaimedTwice bool) Findings {
-	return newRefusal("Two resources manage one policy", fmt.Sprintf("This plan has %s twice. If only the address "+
-		"changed, add a moved block. If it is named in -replace, update it in place instead. Otherwise rename one.",
-		object)).When(isClaimedTwice)
-}
-
-// CheckPolicymaker refuses to write policies as a user that lacks the tag for it, unless that user may only read.
-func CheckPolicymaker(attribute string, cause error, lacksTag, isReadOnly bool) Findings {
-	return newRefusal("Policies cannot be written", "").At(attribute).Because(cause).When(lacksTag && !isReadOnly)
-}
-
-// CheckPolicyName refuses to overwrite another policy. live has the wanted name, or is nil. An identical policy is
-// adopted, because a killed apply may have left it.
-func CheckPolicyName(object, importBlock, oldName string, want, live *rmqtopology.Policy) Findings {
-	isTaken := live != nil && oldName != want.Name
-	if isTaken && !SamePolicy(live, want) {
-		return Findings{newRefusal("The policy already exists", "").Because(ExistsError(object, importBlock))}
-	}
-	return newWarning("The policy exists and is adopted", fmt.Sprintf("RabbitMQ already has %s, exactly as configured. "+
-		"If another configuration manages it, choose another name.", object)).When(isTaken)
-}
-
-// CheckPolicyTrial refuses a policy that RabbitMQ refused in a trial.
-func CheckPolicyTrial(object, refusal string) Findings {
-	return newRefusal("RabbitMQ refuses the policy", fmt.Sprintf("RabbitMQ would refuse %s: %s. Correct definition, "+
-		"pattern or apply_to, or enable the plugin that provides the setting.", object, refusal)).When(refusal != "")
-}
-
-// CheckOrphanedPolicies warns of the own policies of queues that no longer exist.
-func CheckOrphanedPolicies(vhost string, byQueue map[string]map[string]string) (found Findings) {
-	for _, queue := range slices.Sorted(maps.Keys(byQueue)) {
-		name := rmqtopology.OwnPolicyName(queue)
-		found = append(found, newWarning(fmt.Sprintf("Policy %q belongs to a deleted queue", name), fmt.Sprintf("Queue %q "+
-			"in vhost %q no longer exists, but its policy does and would apply to a new queue of that name. If the "+
-			"configuration has the queue, apply adopts the policy. Otherwise delete the policy.", queue, vhost)))
-	}
-	return found
 }

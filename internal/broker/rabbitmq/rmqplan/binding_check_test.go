@@ -10,24 +10,26 @@ import (
 func TestBindingRules(t *testing.T) {
 	t.Parallel()
 	b := rmqtopology.Binding{Source: "x", Destination: "q"}
-	isOld, transient := func(q string) bool { return q == "old" }, BindingEnd{Name: "x", Exists: true, Transient: true}
+	transient := func(version string) Findings {
+		return BindingEnd{Name: "x", Exists: true, Transient: true, Version: version}.check()
+	}
 	for i, test := range []struct {
 		found Findings
 		want  string
 	}{
 		{
-			BindingEnd{Name: "x", Attribute: "source"}.Check("4.2", true),
+			BindingEnd{Name: "x", Attribute: "source", IsUpdate: true}.check(),
 			`Error[source]: There is no "x"|Correct the name|-target`,
 		},
-		{BindingEnd{Name: "x", VHostGone: true}.Check("4.2", false), `Warning: There is no "x"|Apply fails unless`},
-		{BindingEnd{Name: "x", Exists: true}.Check("4.2", true), ""},
-		{BindingEnd{Name: "amq.topic", VHostGone: true}.Check("4.2", true), ""},
-		{transient.Check("4.2", true), `Warning: Exchange "x" is not durable`},
-		{transient.Check("4.3", true), ""},
-		{CheckNeededBinding("/", b, []string{"t"}), `Warning: Dead letters need a binding of "q"|"t"|"x" to queue "q"`},
-		{CheckNeededBinding("/", b, nil), ""},
-		{CheckDuplicates("/", b, []string{"old", "other"}, isOld), `Warning: Queue "q" will get duplicates|to "other",`},
-		{CheckDuplicates("/", b, []string{"old"}, isOld), ""},
+		{BindingEnd{Name: "x", VHostGone: true}.check(), `Warning: There is no "x"|Apply fails unless`},
+		{BindingEnd{Name: "x", Exists: true, IsUpdate: true}.check(), ""},
+		{BindingEnd{Name: "amq.topic", VHostGone: true, IsUpdate: true}.check(), ""},
+		{transient("4.2"), `Warning: Exchange "x" is not durable`},
+		{transient("4.3"), ""},
+		{BindingUse{b, []string{"t"}}.checkNeeded("/"), `Warning: Dead letters need a binding of "q"|"t"|"x" to queue "q"`},
+		{BindingUse{b, nil}.checkNeeded("/"), ""},
+		{BindingUse{b, []string{"other"}}.checkDuplicates("/"), `Warning: Queue "q" will get duplicates|to "other",`},
+		{BindingUse{b, nil}.checkDuplicates("/"), ""},
 	} {
 		expect(t, fmt.Sprint("case ", i), test.found, test.want)
 	}

@@ -2,35 +2,77 @@ package rmqplan
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-// CheckInterrupted warns that an apply will finish an interrupted change.
-func (c Change) CheckInterrupted() Findings {
-	if !c.Unfinished {
-		return nil
-	}
-	return Findings{newWarning(fmt.Sprintf("An interrupted change of %q will be finished", c.After.Queues[0].Name),
-		fmt.Sprintf("An earlier apply left steps to do in vhost %q. Apply finishes or reverts "+
-			"them, and then makes any remaining change. It fails if another run is still at work.", c.VHost))}
+// ChangeFacts are the facts about an [Edit.Change].
+type ChangeFacts struct {
+	// IsSkipped is true in an apply, whose writes check for themselves.
+	IsSkipped bool
+	// Pending has the steps of the vhost's journal. HasOwnWarning is true if saved bindings or a kept queue are among
+	// the resource's unfinished work.
+	Pending       []Step
+	HasOwnWarning bool
+	// Immovable is set if the change deletes a backlog that it cannot move.
+	Immovable Immovable
+	Steps     []Step
+	// StepFacts has the facts of each step that was checked, by its old queue.
+	StepFacts map[string]StepFacts
+	Repairs   []ExchangeRepair
 }
 
-// CheckRevertedMoves warns if a reverted move returns bindings to the old queue while the new queue also stays. Both
+// checkChange refuses the steps that apply would refuse, and explains the others.
+func (e *Edit) checkChange(f ChangeFacts) Findings {
+	c := e.Change
+	switch {
+	case c == nil:
+		return nil
+	case len(c.After.Queues) == 0:
+		return checkUnknownInputs(slices.Sorted(maps.Keys(c.LiveArguments)), e.UnknownInputs)
+	}
+
+	found := slices.Concat(
+		c.checkInterrupted(f), c.explainKeptNames(f.Pending), f.Immovable.Check(), c.checkRevertedMoves(f.Pending),
+	)
+	for _, repair := range f.Repairs {
+		found = append(found, repair.check(c.VHost))
+	}
+
+	var unrouted, copied Findings
+	for _, s := range f.Steps {
+		facts := f.StepFacts[s.From]
+		unrouted = append(unrouted, s.checkWrongRoute(c.VHost, facts)...)
+		copied = append(copied, s.checkCopies(c.VHost, facts)...)
+		found = slices.Concat(found, s.check(c.VHost, facts), checkStranded(c.VHost, s, facts.Sources, f.Pending),
+			c.explain(s, facts.Consumers))
+	}
+	return slices.Concat(found, unrouted.asOneCause(), copied.asOneCause())
+}
+
+// checkInterrupted warns that an apply will finish an interrupted change.
+func (c Change) checkInterrupted(f ChangeFacts) Findings {
+	return newWarning(fmt.Sprintf("An interrupted change of %q will be finished", c.After.Queues[0].Name),
+		fmt.Sprintf("An earlier apply left steps to do in vhost %q. Apply finishes or reverts them, and then makes any "+
+			"remaining change. It fails if another run is still at work.", c.VHost),
+	).When(c.Unfinished && !f.HasOwnWarning && !f.IsSkipped)
+}
+
+// checkRevertedMoves warns if a reverted move returns bindings to the old queue while the new queue also stays. Both
 // queues are bound for a moment, which duplicates messages.
-func (c Change) CheckRevertedMoves(pending []Step) (found Findings) {
+func (c Change) checkRevertedMoves(pending []Step) (found Findings) {
 	names := QueueNames(c.After.Queues)
 	for _, s := range pending {
 		if s.Kind == Move && slices.Contains(names, s.From) && slices.Contains(names, s.To) {
 			found = append(found, newWarning(fmt.Sprintf("Queue %q may get duplicates", s.From),
-				fmt.Sprintf("In vhost %q an earlier apply began to move it to queue %q. Apply binds it again before it unbinds "+
-					"that queue, so messages that are sent in between arrive twice.", c.VHost, s.To)))
+				fmt.Sprintf("In vhost %q an earlier apply began to move queue %q to %q. Apply binds the first again before it "+
+					"unbinds the second, so messages that are sent in between arrive twice.", c.VHost, s.From, s.To)))
 		}
 	}
-	return found
+	return found.asOneCause()
 }
 
 // IsConventionBinding reports whether a binding's source is an exchange of the resource's old naming convention.
@@ -38,8 +80,8 @@ func (c Change) IsConventionBinding(b rmqtopology.Binding) bool {
 	return slices.Contains(ExchangeNames(c.Before.Exchanges), b.Source)
 }
 
-// Explain returns the warning that explains a step.
-func (c Change) Explain(s Step, consumers Consumers) Findings {
+// explain returns the warning that explains a step. The warnings of a resource's queues fold into one.
+func (c Change) explain(s Step, consumers Consumers) Findings {
 	if len(c.LiveArguments[s.From]) == 0 {
 		return nil // an interrupted migration has deleted it
 	}
@@ -51,27 +93,41 @@ func (c Change) Explain(s Step, consumers Consumers) Findings {
 	qualifiers := backlog.Title + pauseTitles[consumers]
 
 	if s.Kind == Move {
+		moves := fmt.Sprintf("Queue %q moves to %q in vhost %q.", s.From, s.To, c.VHost)
 		end := "The old queue is deleted once no other queue dead-letters to it by name." + pause
 		if s.Options.KeepsName {
 			qualifiers = backlog.Title + ", and keeps the old one"
-			end = fmt.Sprintf("The old queue stays, because %s. %s", s.KeptNameReason(), s.ReleaseAdvice())
+			moves += " " + s.ReleaseAdvice()
+			end = fmt.Sprintf("The old queue stays, because %s.", s.KeptNameReason())
 		}
-		return Findings{newWarning(fmt.Sprintf("A %s moves to another name%s", s.Role.Text(), qualifiers),
-			fmt.Sprintf("Queue %q moves to %q in vhost %q, with all its bindings, including those of other "+
-				"configurations. %s %s", s.From, s.To, c.VHost, backlog.Effect, end))}
+
+		found := newWarning(fmt.Sprintf("A %s moves to another name%s", s.Role.Text(), qualifiers), moves)
+		found.Cause = topology.Sentences("All its bindings move with it, including those of other configurations.",
+			backlog.Effect, end)
+		return Findings{found}
 	}
 
 	effect := "Its consumers are cancelled, and get no more messages unless they subscribe again."
 	if s.Role == topology.RoleHold {
 		effect = "Consumers keep running, and some retries may come late."
 	}
-	return Findings{newWarning(fmt.Sprintf("A %s will be recreated with %s%s", s.Role.Text(), c.titleOf(q), qualifiers),
-		fmt.Sprintf("Queue %q will be recreated in vhost %q, because RabbitMQ cannot change a queue's arguments.\n%s\n"+
-			"%s %s Messages published to its exchanges meanwhile wait in queue %q. To keep the queue with its live "+
-			"value, add the argument to ignore_arguments.%s",
-			q.Name, c.VHost, indented(changes), effect, backlog.Effect, q.Migrating().TempQueue.Name, pause),
-	).At("arguments")}
+	waitingQueue := q.Migrating().TempQueue.Name
+
+	found := newWarning(fmt.Sprintf("A %s will be recreated with %s%s", s.Role.Text(), c.titleOf(q), qualifiers),
+		fmt.Sprintf("Queue %q will be recreated in vhost %q, because RabbitMQ cannot change a queue's arguments.\n%s",
+			q.Name, c.VHost, indented(changes)))
+	found.Cause = fmt.Sprintf("%s %s Messages published to its exchanges meanwhile wait in queue %q.%s",
+		effect, backlog.Effect, waitingQueue, pause)
+	if len(c.drift(q)) > 0 {
+		found.Fix = keepDriftAdvice
+	}
+
+	found.Object = q.Name
+	found.Related = []string{waitingQueue}
+	return Findings{found.At("arguments")}
 }
+
+const keepDriftAdvice = "To keep the queue with its live value, add the argument to ignore_arguments."
 
 var pauseTitles = map[Consumers]string{
 	RequeueingConsumers: ", while its consumers pause",
@@ -90,21 +146,35 @@ func (c Change) backlog(s Step, changes []topology.Finding) rmqtopology.Backlog 
 	}
 }
 
-// ExplainRefused replaces [Change.Explain] in a plan that fails. It promises no repair.
-func (c Change) ExplainRefused(s Step) Findings {
-	q := s.Queue()
-	return newWarning(fmt.Sprintf("A %s differs from its configuration, which has %s", s.Role.Text(), c.titleOf(q)),
-		fmt.Sprintf("RabbitMQ cannot change the arguments of queue %q.\n%s\nThe error says what keeps apply from "+
-			"recreating the queue in vhost %q. To keep the queue with its live value, add the argument to ignore_arguments.",
-			q.Name, indented(c.describeChanges(q)), c.VHost),
-	).At("arguments").When(s.Kind == Update && len(c.LiveArguments[s.From]) > 0)
+// explainRefusedRepair adds the drift that a refused change would have repaired to its first refusal, because a plan
+// that fails shows no difference.
+func (e *Edit) explainRefusedRepair(found Findings, f ChangeFacts) Findings {
+	refusal := slices.IndexFunc(found, topology.Finding.Refuses)
+	if refusal < 0 {
+		return found
+	}
+
+	for _, s := range f.Steps {
+		if drift := e.Change.drift(s.Queue()); s.Kind == Update && len(drift) > 0 {
+			found[refusal].Fix = topology.Sentences(found[refusal].Fix, fmt.Sprintf(
+				"Queue %q was changed outside Terraform.\n%s\n%s", s.From, indented(drift), keepDriftAdvice))
+			break
+		}
+	}
+	return found
 }
 
-// BacklogDeleted says why a change deletes a queue's messages instead of moving them.
-func BacklogDeleted(queue string, cause error) topology.Finding {
-	return newWarning(fmt.Sprintf("The messages of queue %q cannot be moved", queue), fmt.Sprintf("delete_non_empty is "+
+// Immovable is a queue whose messages cannot be moved, and the reason.
+type Immovable struct {
+	Queue string
+	Cause error
+}
+
+// Check says why a change deletes the messages, unless it is the zero value.
+func (i Immovable) Check() Findings {
+	return newWarning(fmt.Sprintf("The messages of queue %q cannot be moved", i.Queue), fmt.Sprintf("delete_non_empty is "+
 		"true, so they are deleted. To refuse the change instead, set on_argument_change = %q.", OnChangeMigrate),
-	).Because(cause)
+	).Because(i.Cause).When(i.Cause != nil)
 }
 
 // Consumers says who consumes a queue.
@@ -136,39 +206,4 @@ func describePause(s Step, consumers Consumers) string {
 			"for a retry, " + waitText + "."
 	}
 	return text
-}
-
-// Source is a live queue that dead-letters to another queue by its name.
-type Source struct {
-	Name string
-	// Planned is the queue as this run plans it, or nil if it does not.
-	Planned *rmqtopology.Queue
-	// Destroyed is true if this run destroys or renames it.
-	Destroyed bool
-}
-
-// CheckStranded refuses to rename a work queue if other queues would keep returning messages to the old name. Its
-// consumers move to the new name, so no consumer would get these messages.
-func CheckStranded(vhost string, s Step, sources []Source, pending []Step) Findings {
-	var unchanged []string
-	for _, source := range sources {
-		// An earlier apply may have added a step for the source that waits for this rename.
-		follows := slices.ContainsFunc(pending, func(other Step) bool {
-			return other.From == source.Name && slices.Contains(other.Names(), s.To)
-		})
-		if source.Planned != nil {
-			route, _ := routes.RouteOf(source.Planned.Settings())
-			follows = follows || route.Exchange != "" || route.Key == s.To
-		}
-		if !follows && !source.Destroyed {
-			unchanged = append(unchanged, source.Name)
-		}
-	}
-	if len(unchanged) == 0 {
-		return nil
-	}
-	return Findings{newRefusal(fmt.Sprintf("Queue %q cannot be migrated", s.From),
-		fmt.Sprintf("In vhost %q these queues return messages to it by name, and would not follow it to %q: %s. Change "+
-			"them in the same apply and let the topic depend on them, or first route them through an exchange.",
-			vhost, s.To, topology.QuotedList(unchanged)))}
 }

@@ -66,23 +66,19 @@ func TestChangeWarnings(t *testing.T) {
 		found Findings
 		want  string
 	}{
-		{migrating.CheckInterrupted(), "Warning: An interrupted change"},
-		{c.CheckInterrupted(), ""},
-		{c.CheckRevertedMoves([]Step{move}), `Warning: Queue "5" may get duplicates`},
-		{c.CheckRevertedMoves([]Step{{Kind: Move, From: "4", To: "5"}}), ""},
+		{migrating.checkInterrupted(ChangeFacts{}), "Warning: An interrupted change"},
+		{c.checkInterrupted(ChangeFacts{}), ""},
+		{c.checkRevertedMoves([]Step{move}), `Warning: Queue "5" may get duplicates`},
+		{c.checkRevertedMoves([]Step{{Kind: Move, From: "4", To: "5"}}), ""},
 		{
-			c.Explain(move, RequeueingConsumers),
+			c.explain(move, RequeueingConsumers),
 			`Warning: A work queue moves|"5" moves to "30"|no backlog|until they subscribe`,
 		},
-		{c.Explain(update, OtherConsumers), `Warning[arguments]: A work queue will be recreated|20 seconds|other clients`},
-		{migrating.Explain(hold, NoConsumers), `Warning: A hold queue moves|wait the new queue's full delay`},
-		{c.Explain(discard, NoConsumers), `Warning[arguments]: A work queue will be recreated|messages are deleted`},
-		{
-			migrating.ExplainRefused(update),
-			`Warning[arguments]: A work queue differs from its configuration|ignore_arguments`,
-		},
-		{migrating.Explain(update, NoConsumers), `Warning[arguments]: A work queue will be recreated|messages are moved`},
-		{c.Explain(Step{Kind: Update, From: "30", To: "30"}, NoConsumers), ""},
+		{c.explain(update, OtherConsumers), `Warning[arguments]: A work queue will be recreated|20 seconds|other clients`},
+		{migrating.explain(hold, NoConsumers), `Warning: A hold queue moves|wait the new queue's full delay`},
+		{c.explain(discard, NoConsumers), `Warning[arguments]: A work queue will be recreated|messages are deleted`},
+		{migrating.explain(update, NoConsumers), `Warning[arguments]: A work queue will be recreated|messages are moved`},
+		{c.explain(Step{Kind: Update, From: "30", To: "30"}, NoConsumers), ""},
 	} {
 		expect(t, fmt.Sprint("case ", i), test.found, test.want)
 	}
@@ -106,6 +102,6 @@ func TestStranded(t *testing.T) {
 		"waiting for the rename":   {pending: []Step{QueueStep("hold", follows, Options{})}},
 	} {
 		test.source.Name = "hold"
-		expect(t, name, CheckStranded("/", Step{From: "old", To: "new"}, []Source{test.source}, test.pending), test.want)
+		expect(t, name, checkStranded("/", Step{From: "old", To: "new"}, []Source{test.source}, test.pending), test.want)
 	}
 }

@@ -39,6 +39,20 @@ func (c Change) describeChanges(q rmqtopology.Queue) []topology.Finding {
 	return found
 }
 
+// drift describes the arguments for which a queue must be recreated, although its configuration has not changed them.
+func (c Change) drift(q rmqtopology.Queue) (found []topology.Finding) {
+	if len(c.LiveArguments[q.Name]) == 0 {
+		return nil // an interrupted migration has deleted it
+	}
+
+	for _, d := range c.Differences(q) {
+		if !c.isEdited(q, d.Key) {
+			found = append(found, d.Drift())
+		}
+	}
+	return found
+}
+
 // isEdited reports whether an argument differs from the broker's because the configuration has changed.
 func (c Change) isEdited(q rmqtopology.Queue, key string) bool {
 	own, err := rmqtopology.ParsePolicy(c.LivePolicies[q.Name])

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/findings"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -12,17 +13,17 @@ type Existing struct {
 	VHost string
 	// Adopt is the value of adopt_existing. For IsPlan, see [RefuseExisting].
 	Adopt, IsPlan bool
-	// ImportBlock is the code that imports the resource. AddressAdvice says what to do if only its address changed.
-	ImportBlock, AddressAdvice string
+	// ImportBlock is the code that imports the resource.
+	ImportBlock string
 }
 
 func (e Existing) refuse(summary, detail string) topology.Finding {
 	return RefuseExisting(e.IsPlan, summary, fmt.Sprintf("%s%s\nTo manage it, import it:\n%s\nor set "+
-		"adopt_existing = true.", detail, e.AddressAdvice, e.ImportBlock))
+		"adopt_existing = true.", detail, findings.AddressChangeAdvice, e.ImportBlock))
 }
 
-// CheckExchange refuses the exchange unless it can be adopted. live and want describe its settings.
-func (e Existing) CheckExchange(name, live, want string) topology.Finding {
+// checkExchange refuses the exchange unless it can be adopted. live and want describe its settings.
+func (e Existing) checkExchange(name, live, want string) topology.Finding {
 	switch {
 	case !e.Adopt:
 		return e.refuse(fmt.Sprintf("Exchange %q already exists", name), fmt.Sprintf("In vhost %q it is %s, and the "+
@@ -37,8 +38,8 @@ func (e Existing) CheckExchange(name, live, want string) topology.Finding {
 		fmt.Sprintf("adopt_existing is true, so apply takes over exchange %q in vhost %q with its bindings.", name, e.VHost))
 }
 
-// CheckBinding refuses the binding unless it is adopted.
-func (e Existing) CheckBinding(b rmqtopology.Binding) topology.Finding {
+// checkBinding refuses the binding unless it is adopted.
+func (e Existing) checkBinding(b rmqtopology.Binding) topology.Finding {
 	text := fmt.Sprintf("In vhost %q there is a binding with routing key %q and arguments %s. ", e.VHost, b.RoutingKey,
 		topology.CanonicalJSON(b.Arguments))
 	if e.Adopt {
@@ -49,28 +50,28 @@ func (e Existing) CheckBinding(b rmqtopology.Binding) topology.Finding {
 		text+"It may belong to a topic's bindings, or to another resource. ")
 }
 
-// CheckUsedExchange checks the destroy of an exchange that is still used. users has a line for each user. isBlocked is
-// true if the plan destroys everything else.
-func CheckUsedExchange(vhost, name, users string, isBlocked bool) topology.Finding {
-	summary := fmt.Sprintf("Exchange %q is still used", name)
-	detail := fmt.Sprintf("This plan destroys exchange %q in vhost %q, which is used by:\n%s\n", name, vhost, users)
-	if isBlocked {
-		return newRefusal(summary, detail+"Remove these first, or apply delete_in_use = true before the destroy. "+
-			"Messages published to the exchange are then lost."+DestroyFirstAdvice)
-	}
-	return newWarning(summary, detail+LeftInPlaceNote+"To delete it, remove them first or set delete_in_use = true.")
+// Import is the part of an [Edit] that guards a queue in its first update after an import. A difference is then usually
+// a mistake, such as the wrong convention.
+type Import struct {
+	// Queue is "" unless the queue was imported, and the user has not allowed recreating it.
+	Queue, VHost string
+	// MayBeOtherQueue is true if the configuration seems to describe another queue, and not an edit or drift.
+	MayBeOtherQueue bool
 }
 
-// CheckRecreateOnImport refuses to recreate a queue in its first update after an import. The difference is usually a
-// mistake, such as the wrong convention.
-func CheckRecreateOnImport(vhost, queue string, wasImported, adopt bool) Findings {
-	return newRefusal(fmt.Sprintf("Queue %q is imported and would be replaced", queue), fmt.Sprintf("Queue %q in vhost "+
+// checkImport refuses to recreate an imported queue.
+func (e *Edit) checkImport(f ChangeFacts) Findings {
+	i := e.Import
+	isRecreated := len(f.Steps) > 0 && (i.MayBeOtherQueue || !e.Change.KeepsBacklog)
+	isReplaced := isRecreated || e.Removal.MovesVHost
+
+	return newRefusal(fmt.Sprintf("Queue %q is imported and would be replaced", i.Queue), fmt.Sprintf("Queue %q in vhost "+
 		"%q differs from the configuration that imports it, and RabbitMQ cannot change a queue's arguments. To keep a "+
 		`queue as it is, end the import id with ?convention=custom, and set convention = "custom" or generate the `+
 		"configuration again. The command redeliver import-config writes both, and recognises other conventions. For a "+
 		"single argument, use extra_arguments or ignore_arguments. To replace the queue, set adopt_existing = true. To "+
-		`change its arguments and keep its messages, set on_argument_change = "migrate".`, queue, vhost),
-	).At("arguments").When(wasImported && !adopt)
+		`change its arguments and keep its messages, set on_argument_change = "migrate".`, i.Queue, i.VHost),
+	).At("arguments").When(i.Queue != "" && isReplaced)
 }
 
 // Takeover says whether a create may take over a queue that exists, and what to advise if not.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
 // Fact is something about the broker that may be unknown, because it was not needed or could not be read.
@@ -13,13 +14,33 @@ type Fact[T any] struct {
 	Known bool
 }
 
+// Routes calls follow with a vhost's routes after the changes planned so far. It is nil if they are not known.
+type Routes func(follow func(*routes.Map, routes.SettingsOf))
+
+func (r Routes) check(judge func(*routes.Map, routes.SettingsOf) Findings) (found Findings) {
+	if r != nil {
+		r(func(m *routes.Map, settings routes.SettingsOf) { found = judge(m, settings) })
+	}
+	return found
+}
+
 // Facts are what the checks of a [Resource] know about the broker and the run. Those down to Policies are cheap and
 // always gathered. The others are gathered only if [Resource.Needs] asks for them. Their zero values mean "unknown", or
 // "nothing to report".
 type Facts struct {
 	// Refreshed is true if the run has refreshed a resource, so that it is certainly a plan.
 	Refreshed bool
-	Version   Fact[string]
+	// IsApplying is true if the run has written, so that it is certainly an apply.
+	IsApplying bool
+	// IsInNewVHost is true if the plan creates the vhost, which then has only the planned policies.
+	IsInNewVHost bool
+
+	Version       Fact[string]
+	ExchangeTypes []string
+	// Around has the vhost's live policies.
+	Around rmqtopology.Surroundings
+	// Pending has the steps of the vhost's journal.
+	Pending []Step
 	// Queues has those of the resource's queues that exist, by name.
 	Queues Fact[map[string]LiveQueue]
 	// Policies are the vhost's policies after the changes planned so far.
@@ -30,8 +51,8 @@ type Facts struct {
 	// [Resource.FitsCluster].
 	ClusterSize int
 	NodeNames   []string
-	// TrialRefusal is RabbitMQ's reason for rejecting the queue of the trial.
-	TrialRefusal string
+	Routes      Routes
+	Trial       Tried
 	// DeniedDeadLetterers are those of [Needs.DeadLetterers] whose dead-letter exchange the user may not write to.
 	DeniedDeadLetterers []rmqtopology.Queue
 	// Exchanges has the exchanges that exist and stay, by name, in the form that [CheckExchange] takes.
@@ -78,9 +99,7 @@ type Trial struct {
 // Needs lists the costly [Facts] that a resource's checks need.
 type Needs struct {
 	VHost, NodeNames, QueueLimit bool
-	// Routes is true if [Resource.CheckRoutes] may find something.
-	Routes bool
-	Trial  *Trial
+	Trial                        *Trial
 	// DeadLetterers are the queues that apply declares with a dead-letter exchange.
 	DeadLetterers []rmqtopology.Queue
 	// Exchanges are those that the state lacks. A wrong exchange in the state is drift, which apply repairs.
@@ -96,7 +115,7 @@ type Needs struct {
 func (r Resource) Needs(f Facts) Needs {
 	created, temporary := r.queueDemand()
 	n := Needs{
-		Trial: r.trial(), Routes: r.needsRoutes(f), QueueLimit: len(created)+temporary > 0,
+		Trial: r.trial(), QueueLimit: len(created)+temporary > 0,
 		DeadLetterType: r.libraryDeadLetterQueue(), VHost: len(f.Policies.Value) > 0 || r.untypedQueue() != "",
 		DeadLetterers: r.newDeadLetterers(),
 	}

@@ -30,6 +30,8 @@ type FailureQueue struct {
 	Live, Planned Fact[rmqtopology.Queue]
 	// IsMissing, IsRecreated and IsUnbound say what the plan does to the queue, and to the topic's route to it.
 	IsMissing, IsRecreated, IsUnbound bool
+	// IsAbsent is true if the topic starts to use a queue that the broker lacks. IsRenamed is true if the plan renames it.
+	IsAbsent, IsRenamed bool
 }
 
 // Check refuses a plan after which the topic would not reach the queue, or would describe it wrongly.
@@ -40,7 +42,9 @@ func (q FailureQueue) Check() Findings {
 	}
 	if q.IsMissing {
 		cause := fmt.Errorf("%w.%s", MissingFailureQueue(q.VHost, q.Target.Name), CreateFirstAdvice)
-		return Findings{refuse("")[0].Because(cause)}
+		missing := refuse("")[0].Because(cause)
+		missing.IsProvisional = !q.IsRenamed // a resource may still create it
+		return Findings{missing}
 	}
 	const fix = "Give the topic and the queue the same convention."
 	// Compare only the type of a live queue, because a policy may supply its other settings. If the queue is part of

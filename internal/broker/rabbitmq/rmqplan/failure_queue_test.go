@@ -30,9 +30,9 @@ func TestDrops(t *testing.T) {
 		{dead, args{"x-queue-leader-locator": "balanced"}, "", ""},
 		{topology.RoleWork, args{"x-max-length": 1}, "", ""},
 	} {
-		r := Resource{Acknowledged: []string{test.acknowledged}}
+		var r Resource
 		r.Objects.Queues = []rmqtopology.Queue{{Role: test.role, Arguments: test.args}}
-		expect(t, fmt.Sprint(test), r.CheckDrops(rmqtopology.Surroundings{}), test.want)
+		expect(t, fmt.Sprint(test), r.checkDrops(Facts{}).Unacknowledged([]string{test.acknowledged}), test.want)
 	}
 }
 

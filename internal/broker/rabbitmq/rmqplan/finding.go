@@ -1,11 +1,16 @@
 package rmqplan
 
 import (
+	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/findings"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/judge"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
 )
 
 // Findings are the results of a check. There are none if it passes.
@@ -16,12 +21,64 @@ func (fs Findings) Refuses() bool {
 	return slices.ContainsFunc(fs, topology.Finding.Refuses)
 }
 
-// provisional marks the findings of a check that depends on policies or routes.
-func (fs Findings) provisional() Findings {
+// Unacknowledged returns the findings that acknowledge_warnings does not list.
+func (fs Findings) Unacknowledged(acknowledged []string) Findings {
+	return slices.DeleteFunc(slices.Clone(fs), func(f topology.Finding) bool {
+		return f.Rule != "" && f.IsAcknowledged(acknowledged)
+	})
+}
+
+// Fold returns what a resource reports: one finding for each cause, and no warning beside a refusal.
+func (fs Findings) Fold() (folded Findings) {
+	if fs.Refuses() {
+		fs = slices.DeleteFunc(slices.Clone(fs), func(f topology.Finding) bool { return !f.Refuses() })
+	}
+
+	for _, group := range findings.GroupBy(fs, func(f topology.Finding) string { return f.Title }) {
+		f := group[0]
+		f.Effect = findings.Plain.Detail(group)
+		f.Cause = ""
+		f.Fix = ""
+
+		if f.IsHazard {
+			ids := each.Map(group, func(hazard topology.Finding) string { return hazard.ID() })
+			f.Effect += fmt.Sprintf("\nTo accept this, set acknowledge_warnings = [%s].", quoteDistinct(ids))
+		}
+		folded = append(folded, f)
+	}
+	return folded
+}
+
+func quoteDistinct(names []string) string {
+	var quoted []string
+	for _, same := range findings.GroupBy(names, strconv.Quote) {
+		quoted = append(quoted, strconv.Quote(same[0]))
+	}
+	return strings.Join(quoted, ", ")
+}
+
+// asOneCause gives the findings about a resource's several queues the title of the first, so that they fold.
+func (fs Findings) asOneCause() Findings {
+	for i := range fs {
+		fs[i].Title = fs[0].Title
+	}
+	return fs
+}
+
+// untilPlanned marks findings that a resource which Terraform has not planned yet may remove.
+func (fs Findings) untilPlanned() Findings {
 	for i := range fs {
 		fs[i].IsProvisional = true
 	}
 	return fs
+}
+
+// provisional is [Findings.untilPlanned] for a check that depends on policies or routes.
+func (fs Findings) provisional() Findings {
+	for i := range fs {
+		fs[i].Fix = topology.Sentences(fs[i].Fix, findings.UnseenResourceAdvice)
+	}
+	return fs.untilPlanned()
 }
 
 func newRefusal(title, detail string) topology.Finding {
@@ -32,9 +89,24 @@ func newWarning(title, detail string) topology.Finding {
 	return topology.Finding{Severity: topology.SeverityWarning, Title: title, Effect: detail}
 }
 
-// newHazard returns a warning with a rule, which fails a strict plan.
+// refuseError refuses with an error's text. It finds nothing if the error is nil.
+func refuseError(title, attribute string, err error) Findings {
+	return newRefusal(title, "").Because(err).At(attribute).When(err != nil)
+}
+
+// newHazard returns a warning that fails a strict plan.
 func newHazard(rule topology.Rule, title, detail string) topology.Finding {
-	return topology.Finding{Severity: topology.SeverityWarning, Rule: rule, Title: title, Effect: detail}
+	return hazards(Findings{newWarning(title, detail).Named(rule)})[0]
+}
+
+// hazards turns the findings of package judge into warnings that fail a strict plan.
+func hazards(judged []topology.Finding) Findings {
+	found := slices.Clone(judged)
+	for i := range found {
+		found[i].Severity = topology.SeverityWarning
+		found[i].IsHazard = true
+	}
+	return found
 }
 
 // RefuseExisting refuses to create an object that exists. It only warns unless Terraform is certainly running a plan.

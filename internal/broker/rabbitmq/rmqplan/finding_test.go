@@ -1,16 +1,20 @@
 package rmqplan
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// expect checks that there is one finding, whose text begins with want, or none if want is "". The text is "Error" or
+// expect checks that the findings fold into one, whose text begins with want, or none if want is "". The text is "Error" or
 // "Warning", the attribute in brackets if there is one, and the summary. The detail must contain each part of want that
 // follows a "|".
 func expect(t *testing.T, name string, found Findings, want string) {
 	t.Helper()
+	found = found.Fold()
 	if want == "" || len(found) != 1 {
 		if want != "" || len(found) > 0 {
 			t.Errorf("%s: found %+v, want %q", name, found, want)
@@ -42,4 +46,24 @@ func (rs rules) check(t *testing.T) {
 			expect(t, "beside "+want, found, "")
 		}
 	}
+}
+
+func TestARefusalHidesTheWarnings(t *testing.T) {
+	t.Parallel()
+	found := Findings{newWarning("Will be recreated", ""), newRefusal("Refused", "Why.")}
+	expect(t, "refused", found, "Error: Refused|Why.")
+}
+
+func TestHazardsOfOneCauseFoldWithTheNamesThatAreNotAcknowledged(t *testing.T) {
+	t.Parallel()
+	hazard := func(queue, key string) topology.Finding {
+		return topology.Finding{
+			Rule: WarningPolicy, Key: key, Title: "Expires", Object: queue, Effect: fmt.Sprintf("Queue %q expires.", queue),
+		}
+	}
+	found := hazards([]topology.Finding{hazard("a", "p"), hazard("b", "p"), hazard("c", "r"), hazard("d", "s")})
+
+	expect(t, "some", found.Unacknowledged([]string{"policy:r"}),
+		`Warning: Expires|Queue "a" expires.|2 more: "b", "d".|acknowledge_warnings = ["policy:p", "policy:s"].`)
+	expect(t, "all", found.Unacknowledged([]string{"policy"}), "")
 }

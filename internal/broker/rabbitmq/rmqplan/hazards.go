@@ -3,42 +3,14 @@ package rmqplan
 import (
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/findings"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/judge"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
 // The checks of this file pass a planned resource to package judge, and turn its hazards into findings.
-
-// hazardFindings returns one finding for each title among the hazards that are not acknowledged.
-func (r Resource) hazardFindings(hazards []topology.Finding) (found Findings) {
-	isAcknowledged := func(h topology.Finding) bool { return h.IsAcknowledged(r.Acknowledged) }
-	hazards = slices.DeleteFunc(slices.Clone(hazards), isAcknowledged)
-
-	for _, group := range findings.GroupBy(hazards, func(h topology.Finding) string { return h.Title }) {
-		var ids []string
-		for _, h := range group {
-			ids = appendNew(ids, strconv.Quote(h.ID()))
-		}
-
-		accept := fmt.Sprintf("To accept this, set acknowledge_warnings = [%s].", strings.Join(ids, ", "))
-		found = append(found, newHazard(group[0].Rule, group[0].Title, findings.Plain.Detail(group)+"\n"+accept))
-	}
-	return found
-}
-
-// appendNew appends a text unless it is empty or already in the list.
-func appendNew(list []string, text string) []string {
-	if text == "" || slices.Contains(list, text) {
-		return list
-	}
-	return append(list, text)
-}
 
 func (r Resource) judged(q rmqtopology.Queue, f Facts) judge.Queue {
 	return judge.Queue{
@@ -68,12 +40,12 @@ func (r Resource) mayBeIntended(e rmqtopology.Effect) bool {
 
 // checkPolicies reports the policies that harm the resource's queues.
 func (r Resource) checkPolicies(f Facts) Findings {
-	if !f.Policies.Known || !f.Queues.Known {
+	if !f.Policies.Known || !f.Queues.Known || f.IsInNewVHost {
 		return nil
 	}
 
 	// No resource manages an operator policy, so its hazards need no wait.
-	var hazards, ofOperators []topology.Finding
+	var judgments, ofOperators []topology.Finding
 	for _, q := range r.Objects.Queues {
 		judged := r.judged(q, f)
 		if r.Spec != nil {
@@ -89,50 +61,53 @@ func (r Resource) checkPolicies(f Facts) Findings {
 			if e.Policy.Operator {
 				ofOperators = append(ofOperators, e.Hazard(q.Name))
 			} else if !isIntended {
-				hazards = append(hazards, e.Hazard(q.Name))
+				judgments = append(judgments, e.Hazard(q.Name))
 			}
 		}
-		hazards = append(hazards, judged.Ties()...)
+		judgments = append(judgments, judged.Ties()...)
 
 		if f.VHost.Known {
 			nodes := max(f.VHost.Value.Nodes, len(f.Queues.Value[q.Name].Members))
-			hazards = append(hazards, q.ReplicaHazards(f.Policies.Value, judged.LivePolicy, nodes)...)
+			judgments = append(judgments, q.ReplicaHazards(f.Policies.Value, judged.LivePolicy, nodes)...)
 		}
 		if q.Role == topology.RoleHold && r.kept(q, f).Settings()[rmqtopology.ArgMessageTTL] == nil {
-			hazards = append(hazards, judged.DelayByPolicy()...)
+			judgments = append(judgments, judged.DelayByPolicy()...)
 		}
 	}
-	return append(r.hazardFindings(hazards).provisional(), r.hazardFindings(ofOperators)...)
+	return append(hazards(judgments).provisional(), hazards(ofOperators)...)
 }
 
-// CheckDeliveryLimit warns about a dead-letter or parked queue that drops messages at its delivery limit. It refuses to
+// checkDeliveryLimit warns about a dead-letter or parked queue that drops messages at its delivery limit. It refuses to
 // create such a queue under the convention custom, which computes no limit.
-func (r Resource) CheckDeliveryLimit(f Facts) Findings {
+func (r Resource) checkDeliveryLimit(f Facts) Findings {
 	if !f.Version.Known || !f.Policies.Known || !f.Queues.Known {
 		return nil
 	}
 
 	q := r.kept(r.Objects.Queues[0], f)
 	live, isLive := f.Queues.Value[q.Name]
-	deliveries := rmqtopology.Deliveries{Queue: q, Policies: f.Policies.Value, Policy: live.Policy}
-	found := r.hazardFindings(deliveries.Hazards(f.Version.Value))
+	deliveries := rmqtopology.Deliveries{VHost: r.VHost, Queue: q, Policies: f.Policies.Value, Policy: live.Policy}
+	found := hazards(deliveries.Hazards(f.Version.Value))
 
 	isCreated := !r.Exists && !r.IsReplacementCreate && !isLive
-	if len(found) > 0 && isCreated && q.Custom {
-		deliveries.VHost = r.VHost
-		if err := deliveries.CheckNew(f.Version.Value); err != nil {
-			found = Findings{newRefusal(fmt.Sprintf("Queue %q would drop messages at its delivery limit", q.Name), "").
-				Because(err).At("queue_type")}
-		}
+	if err := deliveries.CheckNew(f.Version.Value); err != nil && len(found) > 0 && isCreated && q.Custom {
+		refusal := newRefusal(fmt.Sprintf("Queue %q would drop messages at its delivery limit", q.Name), "").Because(err)
+		refusal.Key = found[0].Key
+		refusal.Setting = found[0].Setting
+		return Findings{refusal.At("queue_type").Named(found[0].Rule)}.provisional()
+	}
+
+	if f.IsInNewVHost {
+		return nil // a policy that is planned later may still set a limit
 	}
 	return found.provisional()
 }
 
-// CheckDrops warns if a dead-letter or parked queue can drop messages, also by settings that merge_policy copies.
-func (r Resource) CheckDrops(around rmqtopology.Surroundings) Findings {
-	q := judge.Queue{Queue: r.Objects.Queues[0], Convention: r.Convention, Around: around}
+// checkDrops warns if a dead-letter or parked queue can drop messages, also by settings that merge_policy copies.
+func (r Resource) checkDrops(f Facts) Findings {
+	q := judge.Queue{Queue: r.Objects.Queues[0], Convention: r.Convention, Around: f.Around}
 
-	found := r.hazardFindings(q.Drops())
+	found := hazards(q.Drops())
 	for i := range found {
 		found[i] = found[i].At("extra_arguments")
 	}
@@ -141,39 +116,39 @@ func (r Resource) CheckDrops(around rmqtopology.Surroundings) Findings {
 
 // checkConsumers warns of consumers on hold queues.
 func (r Resource) checkConsumers(f Facts) Findings {
-	var hazards []topology.Finding
+	var judgments []topology.Finding
 	for _, q := range r.Objects.Queues {
-		hazards = append(hazards, r.judged(q, f).Consumers(r.VHost, f.HoldConsumers[q.Name])...)
+		judgments = append(judgments, r.judged(q, f).Consumers(r.VHost, f.HoldConsumers[q.Name])...)
 	}
-	return r.hazardFindings(hazards)
+	return hazards(judgments)
 }
 
 // checkOneReplica warns of quorum queues that have one replica in a cluster.
 func (r Resource) checkOneReplica(f Facts) Findings {
-	var hazards []topology.Finding
+	var judgments []topology.Finding
 	for _, q := range r.Objects.Queues {
 		if live := f.Queues.Value[q.Name]; len(f.NodeNames) > 1 {
-			hazards = append(hazards, judge.OneReplica(r.VHost, r.keptQueue(q, live), live.Members, f.NodeNames)...)
+			judgments = append(judgments, judge.OneReplica(r.VHost, r.keptQueue(q, live), live.Members, f.NodeNames)...)
 		}
 	}
-	return r.hazardFindings(hazards)
+	return hazards(judgments)
 }
 
 // checkSources warns of other owners' exchanges that lose a topic's messages.
 func (r Resource) checkSources(f Facts) Findings {
-	var hazards []topology.Finding
+	var judgments []topology.Finding
 	for _, b := range r.Objects.Bindings {
 		if live, found := f.Sources[b.Source]; found {
-			hazards = append(hazards, judge.Source(f.Version.Value, b, live)...)
+			judgments = append(judgments, judge.Source(f.Version.Value, b, live)...)
 		}
 	}
-	return r.hazardFindings(hazards)
+	return hazards(judgments)
 }
 
-// needsRoutes reports whether [Resource.CheckRoutes] may find something.
+// needsRoutes reports whether [Resource.checkRoutes] may find something.
 func (r Resource) needsRoutes(f Facts) bool {
 	q := r.Objects.Queues[0]
-	if !f.Policies.Known || q.Role == topology.RoleHold {
+	if !f.Policies.Known || f.IsInNewVHost || q.Role == topology.RoleHold {
 		return false
 	}
 
@@ -184,9 +159,9 @@ func (r Resource) needsRoutes(f Facts) bool {
 	return isOldOrHoldingTopic || policyDeadLetters || q.Settings()[rmqtopology.ArgDeadLetterExchange] != nil
 }
 
-// CheckRoutes warns of routes that loop, lose or copy the resource's messages. A topic judges the bindings of all its
+// checkRoutes warns of routes that loop, lose or copy the resource's messages. A topic judges the bindings of all its
 // queues, because Terraform plans it last.
-func (r Resource) CheckRoutes(f Facts, m *routes.Map, settings routes.SettingsOf) (found Findings) {
+func (r Resource) checkRoutes(f Facts, m *routes.Map, settings routes.SettingsOf) (found Findings) {
 	if !r.needsRoutes(f) {
 		return nil
 	}
@@ -195,26 +170,26 @@ func (r Resource) CheckRoutes(f Facts, m *routes.Map, settings routes.SettingsOf
 	if r.Spec != nil {
 		t.Strategy = r.Spec.Retry.Strategy
 	}
-	for _, cycle := range r.hazardFindings(t.Cycles()) {
+	for _, cycle := range hazards(t.Cycles()) {
 		found = append(found, cycle.Once(r.VHost+cycle.Title))
 	}
 
 	// The same plan may create the routes of a queue that it declares.
 	if !r.isDeclared(r.Objects.Queues[0]) {
-		found = append(found, r.hazardFindings(t.Archives())...)
+		found = append(found, hazards(t.Archives())...)
 	}
 	if r.Spec == nil {
 		return found.provisional()
 	}
 
 	t.Objects, _ = r.Spec.Build() // the resource's own objects come from the same spec
-	found = append(found, r.hazardFindings(t.Overflows())...)
+	found = append(found, hazards(t.Overflows())...)
 	if !r.Exists {
 		return found.provisional()
 	}
 
 	t.IsLeaving = func(b rmqtopology.Binding) bool { return r.removes(b) || f.IsUnbound(b) }
-	return append(found, r.hazardFindings(t.Copies())...).provisional()
+	return append(found, hazards(t.Copies())...).provisional()
 }
 
 // removes reports whether the apply removes a binding that the planned resource lacks.

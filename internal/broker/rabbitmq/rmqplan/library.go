@@ -11,11 +11,8 @@ import (
 
 // A convention's library is the third-party client library, such as shove, whose queue names and arguments it follows.
 
-// CheckLibraryArguments warns if the convention's library would declare a queue with other arguments.
-func (r Resource) CheckLibraryArguments() (found Findings) {
-	if r.acknowledges(WarningLibraryArguments) {
-		return nil
-	}
+// checkLibraryArguments warns if the convention's library would declare a queue with other arguments.
+func (r Resource) checkLibraryArguments() (found Findings) {
 	isIgnored := func(key string) bool { return slices.Contains(r.Ignore, key) }
 	q := r.Objects.Queues[0] // a resource's queues have the same argument names
 	extraKeys, missingKeys := q.LibraryMismatch(r.Convention)
@@ -25,7 +22,8 @@ func (r Resource) CheckLibraryArguments() (found Findings) {
 			found = append(found, newWarning("The convention's library declares other arguments", fmt.Sprintf(
 				"Queue %q %s. RabbitMQ can refuse the library's declaration with 406 PRECONDITION_FAILED. %s. "+
 					"If applications declare the queue as it is configured, or declare nothing, set acknowledge_warnings = [%q].",
-				q.Name, fmt.Sprintf(problem, strings.Join(keys, ", "), r.Convention), fix, WarningLibraryArguments)))
+				q.Name, fmt.Sprintf(problem, strings.Join(keys, ", "), r.Convention), fix, WarningLibraryArguments),
+			).Named(WarningLibraryArguments))
 		}
 	}
 	warn(extraKeys, "has %s, which %s does not declare by default", "Remove the setting")
@@ -34,10 +32,10 @@ func (r Resource) CheckLibraryArguments() (found Findings) {
 	return found
 }
 
-// CheckTiers warns if the convention's library uses hold queues that the ladder lacks. Adding them
+// checkTiers warns if the convention's library uses hold queues that the ladder lacks. Adding them
 // automatically would change the manifests of existing topics.
-func CheckTiers(spec rmqtopology.Spec, acknowledged []string) Findings {
-	if spec.MissingTiers() == 0 || slices.Contains(acknowledged, WarningMissingHoldQueues) {
+func checkTiers(spec rmqtopology.Spec) Findings {
+	if spec.MissingTiers() == 0 {
 		return nil
 	}
 	tierCount := len(spec.HoldDelays)
@@ -48,12 +46,13 @@ func CheckTiers(spec rmqtopology.Spec, acknowledged []string) Findings {
 			"Repeat %q in the ladder's delays until there are %d. "+
 			"If only Go consumers use the topic, set acknowledge_warnings = [%q].",
 		spec.Topic, spec.Retry.MaxRetries, spec.Convention, spec.HoldQueueName(tierCount, lastDelay, 0),
-		topology.FormatDuration(lastDelay), spec.Retry.MaxRetries, WarningMissingHoldQueues)).At("hold_queues")}
+		topology.FormatDuration(lastDelay), spec.Retry.MaxRetries, WarningMissingHoldQueues),
+	).At("hold_queues").Named(WarningMissingHoldQueues)}
 }
 
 // libraryDeadLetterQueue returns the topic's dead-letter queue if the library gives it the work queue's type, or "".
 func (r Resource) libraryDeadLetterQueue() string {
-	if r.Spec == nil || r.Spec.LibraryDeadLetterType() == "" || r.acknowledges(WarningLibraryArguments) {
+	if r.Spec == nil || r.Spec.LibraryDeadLetterType() == "" {
 		return ""
 	}
 	return r.Spec.DeadLetterQueue
@@ -71,13 +70,14 @@ func (r Resource) checkDeadLetterType(f Facts) Findings {
 			"RabbitMQ refuses the library's declaration with 406 PRECONDITION_FAILED. "+
 			"Set work_queue_type = %q on the dead-letter queue. "+
 			"If applications declare the queue as it is configured, or declare nothing, set acknowledge_warnings = [%q].",
-		name, f.DeadLetterType, r.Convention, want, want, WarningLibraryArguments)).At("dead_letter_queue")}
+		name, f.DeadLetterType, r.Convention, want, want, WarningLibraryArguments),
+	).At("dead_letter_queue").Named(WarningLibraryArguments)}
 }
 
 // untypedQueue returns the first classic queue that applications declare without a type, or "".
 func (r Resource) untypedQueue() string {
 	index := slices.IndexFunc(r.Objects.Queues, func(q rmqtopology.Queue) bool { return q.Type == rmqtopology.Classic })
-	if index < 0 || !rmqtopology.DeclaresWithoutType(r.Convention) || r.acknowledges(WarningDefaultType) {
+	if index < 0 || !rmqtopology.DeclaresWithoutType(r.Convention) {
 		return ""
 	}
 	return r.Objects.Queues[index].Name
@@ -95,5 +95,6 @@ func (r Resource) checkDefaultType(f Facts) Findings {
 			"An application of the %s convention declares no type, so it fails with 406 PRECONDITION_FAILED, "+
 			"or creates a %s queue if it declares first. Set the vhost's default queue type to classic. If applications "+
 			"declare nothing, set acknowledge_warnings = [%q].",
-			r.VHost, kind, name, rmqtopology.ArgQueueType, r.Convention, kind, WarningDefaultType))}
+			r.VHost, kind, name, rmqtopology.ArgQueueType, r.Convention, kind, WarningDefaultType),
+	).Named(WarningDefaultType)}
 }

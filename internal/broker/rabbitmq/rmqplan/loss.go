@@ -32,9 +32,11 @@ type Loss struct {
 type Removal struct {
 	// Before has the state's queues, and After the plan's if they are known.
 	Before, After []OwnedQueue
-	// Destroyed is true if the resource is removed, and Replaced if it moves to another vhost. IsReplacementCreate marks
-	// the create half of a replacement.
-	Destroyed, Replaced, IsReplacementCreate bool
+	// Destroyed is true if the resource is removed. Replaced is true if it moves to another vhost, which MovesVHost says,
+	// or if the user has asked for its replacement. IsReplacementCreate marks the create half of a replacement.
+	Destroyed, Replaced, MovesVHost, IsReplacementCreate bool
+	// AlsoEmpty lists other queues that must be empty before these are deleted.
+	AlsoEmpty []string
 }
 
 // OwnedQueue is a queue of a [Removal].
@@ -84,15 +86,15 @@ type Depth struct {
 	Known       bool
 }
 
-// ListDepths describes queue depths for a diagnostic.
-func ListDepths(depths []Depth) string {
+// listDepths describes queue depths for a diagnostic.
+func listDepths(depths []Depth) string {
 	texts := each.Map(depths, func(d Depth) string { return d.Text })
 	return strings.Join(texts, ", ")
 }
 
-// Check refuses to delete queues that hold messages. An unknown depth is only a warning, because apply waits until the
+// check refuses to delete queues that hold messages. An unknown depth is only a warning, because apply waits until the
 // broker reports it. A summary names a queue, because Terraform shows only the first of several equal summaries.
-func (l Loss) Check(depths []Depth) (found Findings) {
+func (l Loss) check(depths []Depth) (found Findings) {
 	known := slices.DeleteFunc(slices.Clone(depths), func(d Depth) bool { return !d.Known })
 	unknown := slices.DeleteFunc(slices.Clone(depths), func(d Depth) bool { return d.Known })
 	consequence := fmt.Sprintf("This plan %s %s. ", l.Action, plural.Of(len(depths), "it", "them"))
@@ -111,14 +113,14 @@ func (l Loss) Check(depths []Depth) (found Findings) {
 	case len(known) == 0:
 	case l.Accepted || l.MayBeAdopted:
 		found = append(found, newWarning(fmt.Sprintf("Queue %q holds messages", known[0].Queue),
-			fmt.Sprintf("In vhost %q %s. %s", l.VHost, ListDepths(known), consequence)))
+			fmt.Sprintf("In vhost %q %s. %s", l.VHost, listDepths(known), consequence)))
 	default:
 		found = append(found, l.refusal(known))
 	}
 	if len(unknown) > 0 {
 		found = append(found, newWarning(fmt.Sprintf("Queue %q may hold messages", unknown[0].Queue),
 			fmt.Sprintf("In vhost %q %s. The queue was just created, or its leader's node is down. %s",
-				l.VHost, ListDepths(unknown), consequence)))
+				l.VHost, listDepths(unknown), consequence)))
 	}
 	return found
 }
@@ -137,49 +139,32 @@ func (l Loss) refusal(depths []Depth) topology.Finding {
 	}
 	advice += "\nredeliver dlq replay or dlq move drains a dead-letter queue."
 	return newRefusal(fmt.Sprintf("Queue %q holds messages", depths[0].Queue),
-		fmt.Sprintf("In vhost %q %s, and this plan %s %s. %s", l.VHost, ListDepths(depths), l.Action, pronoun, advice))
+		fmt.Sprintf("In vhost %q %s, and this plan %s %s. %s", l.VHost, listDepths(depths), l.Action, pronoun, advice))
 }
 
-// CheckUncountable refuses to delete queues that apply could not prove empty, because it cannot count their messages
-// for the given reason. A read-only user's plan passes, because another user applies it.
-func CheckUncountable(vhost string, queues []string, reason string, isReadOnly bool) Findings {
-	if len(queues) == 0 || isReadOnly {
-		return nil
+// Deletion has the facts about the queues that a plan deletes or recreates.
+type Deletion struct {
+	Loss
+	// Away says that a member of a queue, a node with a replica, is away.
+	Away error
+	// Depths has the queues that hold messages or may hold some.
+	Depths []Depth
+	// Uncountable has the queues whose messages apply could not count, and Reason says why. A read-only user's plan has
+	// none, because another user applies it.
+	Uncountable []string
+	Reason      string
+}
+
+// Check refuses to delete queues that hold messages, or that apply could not prove empty.
+func (d Deletion) Check() Findings {
+	found := append(refuseError("A node is away", "", d.Away), d.check(d.Depths)...)
+	if len(d.Uncountable) == 0 {
+		return found
 	}
-	return Findings{newRefusal(fmt.Sprintf("Queue %q cannot be proven empty", queues[0]),
+
+	return append(found, newRefusal(fmt.Sprintf("Queue %q cannot be proven empty", d.Uncountable[0]),
 		fmt.Sprintf("This plan needs %s in vhost %q to be empty. Apply cannot verify that, and would fail after deleting "+
 			"other objects. %s. To accept the loss of any messages, set delete_non_empty = true without "+
 			"on_argument_change = %q; before a destroy, apply that setting first.",
-			topology.QuotedList(queues), vhost, reason, OnChangeMigrate))}
-}
-
-// Target is a queue that a plan destroys, and to which other queues may dead-letter.
-type Target struct {
-	VHost, Queue string
-	// Sources lists the queues that dead-letter to it, and that the plan is not known to destroy. HasOtherSources is
-	// true if one of them is not the queue's own topic.
-	Sources         []string
-	HasOtherSources bool
-	// BlocksDestroy is true if the plan destroys everything else, and IsUpdatePlan if it certainly does not.
-	BlocksDestroy, IsUpdatePlan bool
-}
-
-// Check reports the queue's sources, and whether Delete may leave the queue in place.
-func (t Target) Check() (found Findings, mayLeave bool) {
-	summary := fmt.Sprintf("Queue %q is still a dead-letter target", t.Queue)
-	detail := fmt.Sprintf("In vhost %q this plan destroys queue %q, but these queues dead-letter to it: %s. ",
-		t.VHost, t.Queue, topology.QuotedList(t.Sources))
-	switch {
-	case t.BlocksDestroy:
-		return Findings{newRefusal(summary, detail+"Delete or change them first. To lose their dead letters, apply "+
-			"delete_non_empty = true before the destroy."+DestroyFirstAdvice)}, false
-	case t.HasOtherSources:
-		return Findings{newWarning(summary, detail+LeftInPlaceNote+"To delete it, delete or change them first.")}, true
-	case len(t.Sources) > 0 && !t.IsUpdatePlan:
-		return Findings{newWarning(summary, detail+
-			"Apply fails unless this plan also deletes or replaces all of them (terraform apply -replace=ADDRESS), "+
-			"and topics deleted before the failure stay deleted. To lose their dead letters in the meantime, set "+
-			"delete_non_empty = true.")}, false
-	}
-	return nil, t.IsUpdatePlan
+			topology.QuotedList(d.Uncountable), d.VHost, d.Reason, OnChangeMigrate)))
 }

@@ -19,9 +19,9 @@ func TestLoss(t *testing.T) {
 		{Loss{Action: ActionReplace, MayBeAdopted: true}, "Warning" + holds + "adopts", mayHold + "adopts"},
 	} {
 		name := fmt.Sprint(test.loss)
-		expect(t, name, test.loss.Check([]Depth{{Queue: "q", Known: true}}), test.known)
-		expect(t, name, test.loss.Check([]Depth{{Queue: "q"}}), test.unknown)
-		expect(t, name, test.loss.Check(nil), "")
+		expect(t, name, test.loss.check([]Depth{{Queue: "q", Known: true}}), test.known)
+		expect(t, name, test.loss.check([]Depth{{Queue: "q"}}), test.unknown)
+		expect(t, name, test.loss.check(nil), "")
 	}
 }
 
@@ -54,22 +54,24 @@ func TestRemoval(t *testing.T) {
 
 func TestTarget(t *testing.T) {
 	t.Parallel()
-	sources := []string{"t"}
+	own, others := []string{"t"}, []string{"t", "u"}
 	for _, test := range []struct {
-		target   Target
-		want     string
-		mayLeave bool
+		target Target
+		want   string
+		waits  bool
 	}{
-		{Target{Sources: sources, HasOtherSources: true, BlocksDestroy: true}, "Error|destroy them first", false},
-		{Target{Sources: sources, HasOtherSources: true}, "Warning|left on the broker", true},
-		{Target{Sources: sources}, "Warning|Apply fails unless", false},
-		{Target{Sources: sources, IsUpdatePlan: true}, "", true},
+		{Target{Sources: others}, "Error|destroy them first", true},
+		{Target{Sources: others, IsUpdatePlan: true}, "Warning|left on the broker", false},
+		{Target{Sources: own}, "Warning|Apply fails unless", true},
+		{Target{Sources: own, IsUpdatePlan: true}, "", false},
 		{Target{}, "", false},
 	} {
-		found, mayLeave := test.target.Check()
+		test.target.Topic = "t"
+		found := test.target.Check()
+
 		expect(t, fmt.Sprint(test.target), found, test.want)
-		if mayLeave != test.mayLeave {
-			t.Errorf("%+v: may leave is %t", test.target, mayLeave)
+		if waits := len(found) > 0 && found[0].IsProvisional; waits != test.waits {
+			t.Errorf("%+v: waits is %t", test.target, waits)
 		}
 	}
 }

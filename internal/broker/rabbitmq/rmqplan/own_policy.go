@@ -12,9 +12,7 @@ import (
 )
 
 // MergePolicies copies the keys of the other policy that matches each queue into the queue's own policy.
-func MergePolicies(
-	vhost string, queues []rmqtopology.Queue, policies []rmqtopology.Policy, acknowledged []string,
-) Findings {
+func MergePolicies(vhost string, queues []rmqtopology.Queue, policies []rmqtopology.Policy) Findings {
 	var texts []string
 	for i, q := range queues {
 		otherPolicies := q.OtherPolicies(policies, "")
@@ -29,66 +27,117 @@ func MergePolicies(
 				q.Name, d.Key, d.Want, otherPolicies[0], d.Live))
 		}
 	}
-	if len(texts) == 0 || slices.Contains(acknowledged, WarningPolicy) {
+	if len(texts) == 0 {
 		return nil
 	}
 	return Findings{newWarning("A merged policy contradicts the configuration",
 		fmt.Sprintf("In vhost %q some keys of the other policy are not copied:\n%s\nIf this is intended, set "+
-			"acknowledge_warnings = [%q].", vhost, strings.Join(texts, "\n"), WarningPolicy)).At("merge_policy")}
+			"acknowledge_warnings = [%q].", vhost, strings.Join(texts, "\n"), WarningPolicy),
+	).At("merge_policy").Named(WarningPolicy)}
 }
 
-// CheckOwnPolicies returns the queues whose own policies differ from those in the state, and says what apply does about
-// it. applied has the queues of the last apply. statePolicies is nil if there is nothing to compare with.
-func CheckOwnPolicies(
-	queues, applied []rmqtopology.Queue, statePolicies map[string]map[string]string, usesPolicy bool,
-	around rmqtopology.Surroundings,
-) (changed []rmqtopology.Queue, found Findings) {
+// OwnPolicies is the part of an [Edit] that concerns the queues' own policies.
+type OwnPolicies struct {
+	// IsKnown is false if the queues, or the policies to merge, are not known.
+	IsKnown bool
+	// AreUsed is true with settings_via = "policy".
+	AreUsed bool
+	// InState has the state's policies by queue. It is nil if there is nothing to compare with.
+	InState map[string]map[string]string
+}
+
+// OwnPolicyFacts are the facts about the writes of [Edit.ChangedPolicies].
+type OwnPolicyFacts struct {
+	Overflows []Overflow
+	Full      []FullQueue
+	// NoPolicymaker is set if the provider's user lacks the tag for policies, and may change the queues.
+	NoPolicymaker error
+}
+
+// ChangedPolicies returns the queues whose own policies differ from those in the state.
+func (e *Edit) ChangedPolicies() []rmqtopology.Queue {
+	if !e.Policies.IsKnown || e.Policies.InState == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(e.Objects.Queues), func(q rmqtopology.Queue) bool {
+		return len(q.DiffPolicy(e.Policies.InState[q.Name])) == 0
+	})
+}
+
+// WritesPolicies reports whether the apply writes or deletes a queue's own policy.
+func (e *Edit) WritesPolicies() bool {
+	hasPolicy := func(q rmqtopology.Queue) bool { return q.Policy != nil }
+	areNew := e.Policies.IsKnown && e.Policies.InState == nil && slices.ContainsFunc(e.Objects.Queues, hasPolicy)
+	return areNew || len(e.ChangedPolicies()) > 0
+}
+
+func (e *Edit) checkOwnPolicies(f EditFacts) Findings {
+	var overflows Findings
+	for _, o := range f.OwnPolicies.Overflows {
+		overflows = append(overflows, o.check(e.VHost, e.DeleteNonEmpty))
+	}
+
+	return slices.Concat(
+		refuseError(noPolicymakerTitle, "settings_via", f.OwnPolicies.NoPolicymaker),
+		overflows.asOneCause(), checkFull(f.OwnPolicies.Full), e.explainOwnPolicies(f.Around),
+	)
+}
+
+// explainOwnPolicies says what apply does about the policies that differ from those in the state.
+func (e *Edit) explainOwnPolicies(around rmqtopology.Surroundings) Findings {
+	changed := e.ChangedPolicies()
+	if len(changed) == 0 {
+		return nil
+	}
+
 	var texts []string
 	var all []topology.Difference
-	effect := "Apply updates it in place."
 	changesDelay := false
+	for _, q := range changed {
+		live := e.Policies.InState[q.Name]
+		differences := q.DiffPolicy(live)
 
-	for _, q := range queues {
-		differences := q.DiffPolicy(statePolicies[q.Name])
-		if len(differences) == 0 {
-			continue
-		}
-
-		old := appliedVersion(q, applied)
-		changed = append(changed, q)
 		all = append(all, each.Map(differences, reversed)...)
 		texts = append(texts, fmt.Sprintf("Policy %q differs from the configuration.\n%s",
-			rmqtopology.OwnPolicyName(q.Name), indented(describePolicy(q, old, statePolicies[q.Name], around))))
+			rmqtopology.OwnPolicyName(q.Name), indented(describePolicy(q, appliedVersion(q, e.StateQueues), live, around))))
 		changesDelay = changesDelay || q.Role == topology.RoleHold && rmqtopology.DelayChanges(differences)
 	}
 
+	effect := "Apply updates it in place."
 	switch {
-	case statePolicies == nil || len(changed) == 0:
-		return nil, nil
-	case !usesPolicy:
+	case !e.Policies.AreUsed:
 		effect = "Apply deletes it, because the queue's settings are in its arguments."
 	case changesDelay:
 		effect += " Existing messages keep their old delay, and newer messages wait behind them."
 	}
 
 	title := fmt.Sprintf("The policy of a %s will have %s", changed[0].Role.Text(), topology.TitleOf(changed[0].Name, all))
-	return changed, Findings{newWarning(title, strings.Join(append(texts, effect), "\n")).At("settings_via")}
+	return Findings{newWarning(title, strings.Join(append(texts, effect), "\n")).At("settings_via")}
 }
 
-// CheckOverflow refuses a change of a queue's own policy that drops messages. loss describes them, or is "". It only
-// warns if the loss is accepted, or the queue's depth is not known.
-func CheckOverflow(vhost, queue, loss string, isAccepted, isCounted bool) Findings {
-	summary := fmt.Sprintf("Queue %q would exceed its length limit", queue)
-	detail := fmt.Sprintf("In vhost %q %s. ", vhost, loss)
+// Overflow is a queue that may drop messages when its own policy changes.
+type Overflow struct {
+	Queue string
+	// Loss describes the messages. IsCounted is false if the queue's depth is not known.
+	Loss      string
+	IsCounted bool
+}
+
+// check refuses the change. It only warns if the loss is accepted, or not certain.
+func (o Overflow) check(vhost string, isAccepted bool) topology.Finding {
+	found := newWarning(fmt.Sprintf("Queue %q would exceed its length limit", o.Queue),
+		fmt.Sprintf("In vhost %q %s.", vhost, o.Loss))
+
 	switch {
-	case loss == "":
-		return nil
 	case isAccepted:
-		return Findings{newWarning(summary, detail+"delete_non_empty is true, so the messages will be lost.")}
-	case !isCounted:
-		return Findings{newWarning(summary, detail+"Apply fails if messages would be dropped. "+CapacityAdvice+".")}
+		found.Fix = "delete_non_empty is true, so the messages will be lost."
+	case !o.IsCounted:
+		found.Fix = "Apply fails if messages would be dropped. " + CapacityAdvice + "."
+	default:
+		found.Fix = CapacityAdvice + "."
+		found.Severity = topology.SeverityError
 	}
-	return Findings{newRefusal(summary, detail+CapacityAdvice+".")}
+	return found
 }
 
 // SamePolicy reports whether two policies are equal. Either may be nil.
@@ -129,4 +178,15 @@ func (c CapacityCut) Shortfall(messages, unacked int64, isKnown bool) string {
 		messages -= unacked
 	}
 	return c.after.Shortfall(c.before, messages)
+}
+
+// CheckOrphanedPolicies warns of the own policies of queues that no longer exist.
+func CheckOrphanedPolicies(vhost string, byQueue map[string]map[string]string) (found Findings) {
+	for _, queue := range slices.Sorted(maps.Keys(byQueue)) {
+		name := rmqtopology.OwnPolicyName(queue)
+		found = append(found, newWarning(fmt.Sprintf("Policy %q belongs to a deleted queue", name), fmt.Sprintf("Queue %q "+
+			"in vhost %q no longer exists, but its policy does and would apply to a new queue of that name. If the "+
+			"configuration has the queue, apply adopts the policy. Otherwise delete the policy.", queue, vhost)))
+	}
+	return found.asOneCause()
 }

@@ -24,10 +24,18 @@ func TestMergePolicies(t *testing.T) {
 			f.Policies.Value[0].Pattern = "^(?=t)" // Go cannot evaluate it
 		}
 		queues := r.Objects.ViaPolicy().Queues
-		expect(t, test.key, MergePolicies("/", queues, f.Policies.Value, []string{test.acknowledged}), test.want)
+		found := MergePolicies("/", queues, f.Policies.Value)
+		expect(t, test.key, found.Unacknowledged([]string{test.acknowledged}), test.want)
 		if test.want == "" && queues[0].Policy.Definition[test.key] == nil {
 			t.Errorf("%s is not in %v", test.key, queues[0].Policy)
 		}
+	}
+}
+
+func editOfPolicies(queues, applied []rmqtopology.Queue, inState map[string]map[string]string) *Edit {
+	return &Edit{
+		Resource: Resource{Objects: rmqtopology.Objects{Queues: queues}, StateQueues: applied},
+		Policies: OwnPolicies{IsKnown: true, AreUsed: queues[0].Policy != nil, InState: inState},
 	}
 }
 
@@ -52,8 +60,8 @@ func TestOwnPolicies(t *testing.T) {
 		{own, state("message-ttl", "5"), differs + "keep their old delay"},
 		{plain, state("message-ttl", "60000"), differs + "Apply deletes it"},
 	} {
-		usesPolicy := test.queues[0].Policy != nil
-		changed, found := CheckOwnPolicies(test.queues, test.queues, test.state, usesPolicy, rmqtopology.Surroundings{})
+		e := editOfPolicies(test.queues, test.queues, test.state)
+		changed, found := e.ChangedPolicies(), e.explainOwnPolicies(rmqtopology.Surroundings{})
 		if expect(t, fmt.Sprint(test.state), found, test.want); len(changed) != len(found) {
 			t.Errorf("%v changes %v", test.state, changed)
 		}
@@ -83,20 +91,20 @@ func TestALengthLimitIsExplainedWithTheOperatorsOverflow(t *testing.T) {
 		"drift, with the policy":   {70, []rmqtopology.Policy{rejecting}, "new ones"},
 	} {
 		around := rmqtopology.Surroundings{Version: "4.3.0", Policies: c.policies}
-		_, found := CheckOwnPolicies(withLimit(70), withLimit(c.appliedLimit), state, true, around)
+		found := editOfPolicies(withLimit(70), withLimit(c.appliedLimit), state).explainOwnPolicies(around)
 		expect(t, name, found, "Warning[settings_via]: The policy of|"+c.want)
 	}
 }
 
 func TestOverflow(t *testing.T) {
 	t.Parallel()
-	for want, found := range map[string]Findings{
-		`Error: Queue "q" would exceed|5 too many. Let`:  CheckOverflow("/", "q", "5 too many", false, true),
-		`Warning: Queue "q" would exceed|will be lost`:   CheckOverflow("/", "q", "5 too many", true, true),
-		`Warning: Queue "q" would exceed|Apply fails if`: CheckOverflow("/", "q", "no count", false, false),
-		"": CheckOverflow("/", "q", "", false, true),
+	counted := Overflow{Queue: "q", Loss: "5 too many", IsCounted: true}
+	for want, found := range map[string]topology.Finding{
+		`Error: Queue "q" would exceed|5 too many.|Let`:  counted.check("/", false),
+		`Warning: Queue "q" would exceed|will be lost`:   counted.check("/", true),
+		`Warning: Queue "q" would exceed|Apply fails if`: Overflow{Queue: "q", Loss: "no count"}.check("/", false),
 	} {
-		expect(t, "overflow", found, want)
+		expect(t, "overflow", Findings{found}, want)
 	}
 }
 

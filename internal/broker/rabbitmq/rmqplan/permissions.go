@@ -8,8 +8,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// BindingDenied refuses a binding that the provider's user may not create.
-func BindingDenied(vhost string, b rmqtopology.Binding) topology.Finding {
+// bindingDenied refuses a binding that the provider's user may not create.
+func bindingDenied(vhost string, b rmqtopology.Binding) topology.Finding {
 	return newRefusal(fmt.Sprintf("The provider's user may not bind to exchange %q", b.Source),
 		fmt.Sprintf("Apply would fail to bind %q to it in vhost %q. Give the user the read permission on %q, and the "+
 			"write permission on %[1]q.", b.Destination, vhost, b.Source))

@@ -57,11 +57,11 @@ func (r Resource) checkPolicyConflicts(f Facts) Findings {
 		if err := RefusePolicyConflict(q, f.Policies.Value, livePolicy, r.VHost, false); err != nil {
 			return Findings{newRefusal("Another policy matches the queue", "").Because(err).At("settings_via")}
 		}
-		if others := q.OtherPolicies(f.Policies.Value, livePolicy); len(others) > 0 && !r.acknowledges(WarningPolicy) {
+		if others := q.OtherPolicies(f.Policies.Value, livePolicy); len(others) > 0 {
 			return Findings{newWarning(fmt.Sprintf("Another policy is overridden: %s", others[0]),
 				fmt.Sprintf("The queue's own policy already exists and takes precedence. If this is intended, set "+
 					"acknowledge_warnings = [%q].", WarningPolicy)).
-				Because(policyConflictError(q, others[0], r.VHost)).At("settings_via")}
+				Because(policyConflictError(q, others[0], r.VHost)).At("settings_via").Named(WarningPolicy)}
 		}
 	}
 	return nil

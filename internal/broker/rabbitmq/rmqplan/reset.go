@@ -67,12 +67,29 @@ func CheckReset(vhost, policy string, resets []topology.Difference, risks []stri
 		"configuration.")
 }
 
-// CheckFull warns that a planned limit stops a queue from taking messages. depth describes the queue's backlog.
-func CheckFull(vhost string, t Tightening, depth string, messages int64) Findings {
-	t.After = t.After.Clone()
-	delete(t.After, rmqtopology.ArgMaxLengthBytes) // the plan knows neither the messages' size nor their age
-	delete(t.After, rmqtopology.ArgMessageTTL)
-	risk := t.Risk(messages)
-	return newWarning(fmt.Sprintf("Queue %q will be full", t.Queue), fmt.Sprintf("In vhost %q %s, and %s. Let consumers "+
-		"drain it first, or set a higher limit.", vhost, depth, risk)).When(risk != "" && t.rejects())
+// FullQueue is a queue with a backlog whose limit a planned policy lowers.
+type FullQueue struct {
+	VHost string
+	Tightening
+	// Ready counts the messages that the limit applies to. Depth describes the backlog.
+	Ready int64
+	Depth string
+}
+
+// checkFull warns that a planned limit stops a queue from taking messages.
+func checkFull(queues []FullQueue) (found Findings) {
+	for _, q := range queues {
+		// The plan knows neither the messages' size nor their age.
+		q.After = q.After.Clone()
+		delete(q.After, rmqtopology.ArgMaxLengthBytes)
+		delete(q.After, rmqtopology.ArgMessageTTL)
+
+		if risk := q.Risk(q.Ready); risk != "" && q.rejects() {
+			full := newWarning(fmt.Sprintf("Queue %q will be full", q.Queue),
+				fmt.Sprintf("In vhost %q %s, and %s.", q.VHost, q.Depth, risk))
+			full.Fix = "Let consumers drain it first, or set a higher limit."
+			found = append(found, full)
+		}
+	}
+	return found.asOneCause()
 }

@@ -41,16 +41,39 @@ type Resource struct {
 }
 
 // Check compares the resource with the broker. It refuses settings that the broker does not support, and warns of
-// behaviour that would differ from the configuration. A rule that lacks a fact finds nothing.
+// behaviour that would differ from the configuration.
 func (r Resource) Check(f Facts) Findings {
+	if unsupported := slices.Concat(r.CheckSupport(f), r.checkArguments(f)); len(unsupported) > 0 {
+		return unsupported
+	}
+
+	found := slices.Concat(r.checkLibraryArguments(), r.checkSlips(), r.checkDrops(f))
+	if f.IsInNewVHost {
+		return found
+	}
+	if kept := r.checkKeptNames(f); len(kept) > 0 {
+		return kept // that queue exists, and cannot be imported
+	}
+
 	return slices.Concat(
-		r.checkReplicas(f), r.checkTrial(f), r.checkExisting(f), r.checkExchanges(f), r.checkPolicyConflicts(f),
-		r.checkPolicies(f), r.checkConsumers(f), r.checkDefaultType(f), r.checkDeadLetterType(f), r.CheckDeliveryLimit(f),
-		r.checkQueueLimit(f), r.checkOneReplica(f), r.checkSources(f), r.checkDeadLetterPermissions(f),
+		found, r.checkReplicas(f), r.checkTrial(f), r.checkExisting(f), r.checkExchanges(f), r.checkPolicyConflicts(f),
+		r.checkConsumers(f), r.checkDefaultType(f), r.checkDeadLetterType(f), r.checkQueueLimit(f), r.checkOneReplica(f),
+		r.checkSources(f), r.checkDeadLetterPermissions(f),
 	)
 }
 
-func (r Resource) acknowledges(warning string) bool { return slices.Contains(r.Acknowledged, warning) }
+// CheckSupport refuses a topic for which the broker lacks a feature. A plan and an apply both call it.
+func (r Resource) CheckSupport(f Facts) Findings {
+	const title = "The broker does not support the topic"
+	if r.Spec == nil || !f.Version.Known {
+		return nil
+	}
+
+	if err := r.Spec.CheckVersion(f.Version.Value); err != nil {
+		return refuseError(title, "retry.strategy", err)
+	}
+	return refuseError(title, "sequence_shards", r.Spec.CheckExchangeTypes(f.ExchangeTypes))
+}
 
 func (r Resource) isNew(q rmqtopology.Queue) bool { return r.StateArguments[q.Name] == nil }
 
@@ -59,15 +82,19 @@ func (r Resource) isDeclared(q rmqtopology.Queue) bool {
 	return r.isNew(q) || len(QueueDifferences(q, r.StateArguments[q.Name], r.Ignore)) > 0
 }
 
-// CheckArguments refuses arguments that this version would reject or silently ignore. Only extra arguments can fail
+// checkArguments refuses arguments that this version would reject or silently ignore. Only extra arguments can fail
 // here: max_priority, delivery_limit and the strategy were already checked against the queue's type and the broker.
-func (r Resource) CheckArguments(version string) Findings {
+func (r Resource) checkArguments(f Facts) Findings {
+	if !f.Version.Known {
+		return nil
+	}
+
 	for _, q := range r.Objects.Queues {
 		if q.Custom && !r.isDeclared(q) {
 			continue // with convention = "custom", accept an existing queue that already has these arguments
 		}
-		if err := q.CheckArguments(version); err != nil {
-			return Findings{newRefusal("The broker does not support an argument", "").Because(err).At("extra_arguments")}
+		if err := q.CheckArguments(f.Version.Value); err != nil {
+			return refuseError("The broker does not support an argument", "extra_arguments", err)
 		}
 	}
 	return nil
@@ -90,12 +117,17 @@ func (r Resource) trial() *Trial {
 
 // checkTrial refuses arguments that RabbitMQ has rejected in a trial.
 func (r Resource) checkTrial(f Facts) Findings {
-	if f.TrialRefusal == "" {
+	if f.Trial == (Tried{}) {
 		return nil
+	}
+
+	t := r.trial()
+	if f.Trial.Refusal == "" {
+		return f.Trial.checkForbidden("queue", r.VHost, t.Queue.Name, t.Replaces)
 	}
 	return Findings{newRefusal("RabbitMQ refuses an argument",
 		fmt.Sprintf("Queue %q in vhost %q cannot be created with these extra_arguments: %s. Correct the argument, or "+
-			"leave it out.", r.trial().Queue.Name, r.VHost, f.TrialRefusal)).At("extra_arguments")}
+			"leave it out.", t.Queue.Name, r.VHost, f.Trial.Refusal)).At("extra_arguments")}
 }
 
 // checkExisting reports queues that the plan creates but that already exist.
@@ -135,9 +167,7 @@ func (r Resource) checkExisting(f Facts) Findings {
 func (r Resource) checkExchanges(f Facts) (found Findings) {
 	for _, e := range r.Objects.Exchanges {
 		if live, exists := f.Exchanges[e.Name]; exists {
-			if err := CheckExchange(r.VHost, e, live); err != nil {
-				found = append(found, newRefusal("An exchange has the wrong type", "").Because(err))
-			}
+			found = append(found, refuseError("An exchange has the wrong type", "", CheckExchange(r.VHost, e, live))...)
 		}
 	}
 	return found

@@ -80,7 +80,7 @@ func TestResourceRules(t *testing.T) {
 	const work, hold, dead = topology.RoleWork, topology.RoleHold, topology.RoleDeadLetter
 	nodes := func(n int) edit { return func(_ *Resource, f *Facts) { f.ClusterSize = n } }
 	version := func(v string) edit { return func(_ *Resource, f *Facts) { f.Version.Value = v } }
-	trial := func(text string) edit { return func(_ *Resource, f *Facts) { f.TrialRefusal = text } }
+	trial := func(text string) edit { return func(_ *Resource, f *Facts) { f.Trial.Refusal = text } }
 	names := func(n ...string) edit { return func(_ *Resource, f *Facts) { f.NodeNames = n } }
 	exchange := func(suffix string) edit {
 		return func(r *Resource, f *Facts) {
@@ -106,6 +106,7 @@ func TestResourceRules(t *testing.T) {
 	pattern := func(p string) edit { return func(_ *Resource, f *Facts) { f.Policies.Value[0].Pattern = p } }
 	renamed := func(r *Resource, _ *Facts) { r.Objects.Queues[0].Name += "2" }
 	outranks := func(r *Resource, f *Facts) { f.Policies.Value = append(f.Policies.Value, *r.Objects.Queues[0].Policy) }
+	needNoFacts := []string{WarningLibraryArguments, WarningMessagesDropped}
 	for _, test := range []struct {
 		want       string
 		role       topology.Role
@@ -212,20 +213,21 @@ func TestResourceRules(t *testing.T) {
 			types("quorum"),
 		},
 		{
-			"Warning: The convention's library declares other arguments|has x-max-length", dead, topology.Shove,
+			"Warning: The convention's library declares other arguments|has x-max-length", hold, topology.Shove,
 			[]edit{argument("x-max-length", 5)},
 			acknowledged(WarningLibraryArguments),
 		},
 	} {
 		r, f := planned(t, test.role, test.convention)
 		check := func() Findings {
-			return slices.Concat(r.CheckLibraryArguments(), r.CheckArguments(f.Version.Value), r.Check(f))
+			e, facts := Edit{Resource: r, IsKnown: true}, EditFacts{Facts: f}
+			return append(e.Judge(facts), e.JudgeOpen(facts)...).Unacknowledged(r.Acknowledged)
 		}
 		for _, e := range test.edits {
 			e(&r, &f)
 		}
 		expect(t, "reported", check(), test.want)
-		expect(t, "without facts: "+test.want, r.Check(Facts{}), "")
+		expect(t, "without facts: "+test.want, r.Check(Facts{}).Unacknowledged(needNoFacts), "")
 		test.passes(&r, &f)
 		expect(t, "beside "+test.want, check(), "")
 	}
@@ -239,7 +241,7 @@ func TestAnUnchangedResourceNeedsOnlyItsRoutes(t *testing.T) {
 	}
 	inState(&r, &f)
 	r.StateExchanges = ExchangeNames(r.Objects.Exchanges)
-	if got, want := fmt.Sprint(r.Needs(f)), fmt.Sprint(Needs{Routes: true, NodeNames: true}); got != want {
+	if got, want := fmt.Sprint(r.Needs(f)), fmt.Sprint(Needs{NodeNames: true}); got != want || !r.needsRoutes(f) {
 		t.Errorf("an unchanged queue with one replica needs %s, want %s", got, want)
 	}
 	argument("x-max-length", 5)(&r, &f)
@@ -255,6 +257,6 @@ func TestTiers(t *testing.T) {
 			Identity:   rmqtopology.Identity{Topic: "t", Convention: topology.RabbitKit},
 			HoldDelays: []time.Duration{time.Second}, Retry: topology.RetryPolicy{MaxRetries: retries},
 		}
-		expect(t, "tiers", CheckTiers(spec, nil), want)
+		expect(t, "tiers", checkTiers(spec), want)
 	}
 }

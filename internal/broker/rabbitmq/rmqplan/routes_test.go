@@ -37,7 +37,7 @@ func TestRoute(t *testing.T) {
 	} {
 		q := deadLettering("q", test.exchange, test.key)
 		m, settings := routesOf(q, rmqtopology.Queue{Name: "dlq"})
-		found, _ := CheckRoute("/", "dlq", q, []string{test.acknowledged}, m, settings)
+		found := checkRoute("/", "dlq", q, m, settings).Unacknowledged([]string{test.acknowledged})
 		expect(t, test.key, found, test.want)
 	}
 }
@@ -53,7 +53,7 @@ func TestBreaks(t *testing.T) {
 		{routes.Break{To: "hold", Certain: true}, true, "Error: Dead letters of queue|every retry"},
 		{routes.Break{To: "dlq", Certain: true}, false, "Error: Dead letters of queue|allow_message_loss"},
 		{routes.Break{To: "dlq", Certain: true}, true, ""},
-		{routes.Break{To: "hold"}, false, "Warning: Dead letters of queue|accept the risk"},
+		{routes.Break{To: "hold"}, false, "Warning: Dead letters of queue|To accept this"},
 		{routes.Break{To: "hold"}, true, ""},
 	} {
 		var acknowledged []string
@@ -61,7 +61,7 @@ func TestBreaks(t *testing.T) {
 			acknowledged = []string{WarningRoute}
 		}
 		spec := rmqtopology.Spec{DeadLetterQueue: "dlq", AllowMessageLoss: test.accepts}
-		expect(t, fmt.Sprint(test), CheckBreaks(spec, []routes.Break{test.broken}, acknowledged), test.want)
+		expect(t, fmt.Sprint(test), checkBreaks(spec, []routes.Break{test.broken}).Unacknowledged(acknowledged), test.want)
 	}
 }
 
@@ -73,9 +73,10 @@ func TestCycles(t *testing.T) {
 		{"other", "", ""},
 	} {
 		queues := []rmqtopology.Queue{deadLettering("q", "", "dlq"), deadLettering("dlq", "", test.key)}
-		r := Resource{Objects: rmqtopology.Objects{Queues: queues[:1]}, Acknowledged: []string{test.acknowledged}}
+		r := Resource{Objects: rmqtopology.Objects{Queues: queues[:1]}}
 		m, settings := routesOf(queues...)
-		expect(t, test.key, r.CheckRoutes(Facts{Policies: Fact[[]rmqtopology.Policy]{Known: true}}, m, settings), test.want)
+		found := r.checkRoutes(Facts{Policies: Fact[[]rmqtopology.Policy]{Known: true}}, m, settings)
+		expect(t, test.key, found.Unacknowledged([]string{test.acknowledged}), test.want)
 	}
 }
 
@@ -85,8 +86,7 @@ func TestRoutesOfRetries(t *testing.T) {
 		q := deadLettering("h", exchange, "t")
 		q.Role = topology.RoleHold
 		m, settings := routesOf(q, rmqtopology.Queue{Name: "t"})
-		found, _ := CheckRoute("/", "", q, nil, m, settings)
-		return found
+		return checkRoute("/", "", q, m, settings)
 	}
 	loop := func(ttl bool) Findings {
 		q := deadLettering("q", "", "h")
@@ -98,14 +98,14 @@ func TestRoutesOfRetries(t *testing.T) {
 		spec := rmqtopology.Spec{Retry: topology.RetryPolicy{Strategy: topology.DeadLetterLoop}}
 		r := Resource{Objects: rmqtopology.Objects{Queues: []rmqtopology.Queue{q}}, Spec: &spec}
 		m, settings := routesOf(q, deadLettering("h", "", "q"))
-		return r.CheckRoutes(Facts{Policies: Fact[[]rmqtopology.Policy]{Known: true}}, m, settings)
+		return r.checkRoutes(Facts{Policies: Fact[[]rmqtopology.Policy]{Known: true}}, m, settings)
 	}
 	byPolicy := func(key string) Findings {
 		q := rmqtopology.Queue{Name: "p"}
 		policies := []rmqtopology.Policy{{Name: "all", Pattern: "^p", Definition: topology.Arguments{key: ""}}}
 		r := Resource{Objects: rmqtopology.Objects{Queues: []rmqtopology.Queue{q}}}
 		m, settings := routesOf(deadLettering("p", "", "p"))
-		return r.CheckRoutes(Facts{Policies: Fact[[]rmqtopology.Policy]{policies, true}}, m, settings)
+		return r.checkRoutes(Facts{Policies: Fact[[]rmqtopology.Policy]{policies, true}}, m, settings)
 	}
 	rules{
 		`Warning: Dead-lettering forms a cycle|through "p".`: {byPolicy("dead-letter-exchange"), byPolicy("overflow")},

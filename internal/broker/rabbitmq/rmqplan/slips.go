@@ -10,10 +10,10 @@ import (
 
 // These checks find settings that RabbitMQ accepts, and that do not do what they seem to.
 
-// CheckSlips checks the resource's argument names, and the length of a new topic's name.
-func (r Resource) CheckSlips() Findings {
+// checkSlips checks the resource's argument names, and the length of a new topic's name.
+func (r Resource) checkSlips() Findings {
 	q := r.Objects.Queues[0]
-	found := CheckSpelling(q.Name, slices.DeleteFunc(rmqtopology.QueueMisspellings(r.Extra),
+	found := checkSpelling(q.Name, slices.DeleteFunc(rmqtopology.QueueMisspellings(r.Extra),
 		func(m rmqtopology.Misspelling) bool { return slices.Contains(r.Ignore, m.Key) }))
 	const queueySuffix = ".deferred.2147483647"
 	excess := len(q.Name+queueySuffix) - rmqtopology.MaxNameBytes
@@ -25,8 +25,8 @@ func (r Resource) CheckSlips() Findings {
 	return found
 }
 
-// CheckSpelling warns of the misspelled arguments of a queue or an exchange.
-func CheckSpelling(name string, misspellings []rmqtopology.Misspelling) (found Findings) {
+// checkSpelling warns of the misspelled arguments of a queue or an exchange.
+func checkSpelling(name string, misspellings []rmqtopology.Misspelling) (found Findings) {
 	for _, m := range misspellings {
 		found = append(found, newWarning(fmt.Sprintf("Argument %q has no effect", m.Key),
 			fmt.Sprintf("RabbitMQ stores it on %q, and ignores it. Did you mean %q?", name, m.Known)).At("extra_arguments"))
@@ -34,11 +34,11 @@ func CheckSpelling(name string, misspellings []rmqtopology.Misspelling) (found F
 	return found
 }
 
-// CheckInlineBinding warns of a new element of the attribute bindings, if its exchange routes by arguments.
-func CheckInlineBinding(b rmqtopology.Binding, exchangeType string) Findings {
+// checkInlineBinding warns of a new element of the attribute bindings whose exchange routes by arguments.
+func checkInlineBinding(b rmqtopology.Binding) topology.Finding {
 	return newWarning(fmt.Sprintf("Queue %q gets every message of a headers exchange", b.Destination), fmt.Sprintf(
 		"Exchange %q routes by a binding's arguments. An element of bindings has none, because Terraform drops an "+
 			"arguments key there. To select messages by their headers, use a redeliver_rabbitmq_binding with arguments.",
 		b.Source),
-	).At("bindings").When(exchangeType == "headers")
+	).At("bindings")
 }

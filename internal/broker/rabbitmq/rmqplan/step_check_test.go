@@ -22,8 +22,6 @@ func TestStepCheck(t *testing.T) {
 	}{
 		{work, Options{}, StepFacts{}, ""},
 		{work, Options{}, StepFacts{Err: busy, Advice: "advice"}, refused},
-		{work, Options{}, StepFacts{Err: busy, Advice: "advice", ReadOnly: true, IsRefusal: true}, refused},
-		{work, Options{}, StepFacts{Err: busy, ReadOnly: true}, "Warning: The plan was not checked|Busy."},
 		{work, Options{}, StepFacts{PublishedByName: 2}, byName},
 		{topology.RoleHold, Options{}, StepFacts{PublishedByName: 2}, ""},
 		{work, Options{AllowDefaultExchangeLoss: true}, StepFacts{PublishedByName: 2}, ""},
@@ -31,7 +29,7 @@ func TestStepCheck(t *testing.T) {
 		{work, discard, StepFacts{PublishedByName: 2, HasAMQP10Clients: true}, ""},
 	} {
 		s := Step{From: "q", Role: test.role, Options: test.options}
-		expect(t, fmt.Sprint("case ", i), s.Check("/", test.facts), test.want)
+		expect(t, fmt.Sprint("case ", i), append(s.check("/", test.facts), s.checkCopies("/", test.facts)...), test.want)
 	}
 }
 
@@ -68,16 +66,16 @@ func TestAdvice(t *testing.T) {
 
 func TestPermissionRules(t *testing.T) {
 	t.Parallel()
+	forbidden := Tried{IsForbidden: true}
 	for i, test := range []struct {
 		found Findings
 		want  string
 	}{
-		{CheckForbiddenTrial("queue", "/", "q", true, false), `Warning: The replacement of "q" was not tested|"q-trial-"`},
-		{CheckForbiddenTrial("queue", "/", "q", false, false), ""},
-		{CheckForbiddenTrial("queue", "/", "q", true, true), ""},
-		{CheckUncountable("/", []string{"q"}, "Why", false), `Error: Queue "q" cannot be proven empty|Why`},
-		{CheckUncountable("/", []string{"q"}, "Why", true), ""},
-		{CheckUncountable("/", nil, "", false), ""},
+		{forbidden.checkForbidden("queue", "/", "q", true), `Warning: The replacement of "q" was not tested|"q-trial-"`},
+		{forbidden.checkForbidden("queue", "/", "q", false), ""},
+		{Tried{}.checkForbidden("queue", "/", "q", true), ""},
+		{Deletion{Uncountable: []string{"q"}, Reason: "Why"}.Check(), `Error: Queue "q" cannot be proven empty|Why`},
+		{Deletion{}.Check(), ""},
 	} {
 		expect(t, fmt.Sprint("case ", i), test.found, test.want)
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
 // The values of a topic's acknowledge_warnings that [CheckTopic] knows.
@@ -27,14 +26,12 @@ const (
 	WarningForeignFailureQueue = "foreign_dead_end"
 )
 
-// CheckTopic warns of settings that are risky or have no effect. The spec states its queue type and its park mode. The
+// checkTopicSettings warns of settings that are risky or have no effect. The spec states its queue type and its park mode. The
 // attribute of a warning may be nested, as in "retry.strategy".
-func CheckTopic(spec rmqtopology.Spec, acknowledged []string) (found Findings) {
-	add := func(warning string, f topology.Finding) {
-		if !slices.Contains(acknowledged, warning) {
-			f.Effect = fmt.Sprintf("Topic %q %s", spec.Topic, f.Effect)
-			found = append(found, f)
-		}
+func checkTopicSettings(spec rmqtopology.Spec) (found Findings) {
+	add := func(rule topology.Rule, f topology.Finding) {
+		f.Effect = fmt.Sprintf("Topic %q %s", spec.Topic, f.Effect)
+		found = append(found, f.Named(rule))
 	}
 	retry := spec.Retry
 	if spec.ParkedQueue != "" && spec.Park == topology.ParkReject {
@@ -81,63 +78,4 @@ func CheckTopic(spec rmqtopology.Spec, acknowledged []string) (found Findings) {
 		}
 	}
 	return found
-}
-
-// CheckTopicSources checks the delete of a topic's queue that other queues dead-letter to. The depths are theirs.
-func CheckTopicSources(vhost, queue, action string, sources []string, depths []Depth) topology.Finding {
-	summary := fmt.Sprintf("Queue %q is still a dead-letter target", queue)
-	detail := fmt.Sprintf("In vhost %q this plan %s queue %q, and these queues dead-letter to it: %s. "+
-		"Their dead letters are lost while it does not exist. ", vhost, action, queue, topology.QuotedList(sources))
-	if slices.ContainsFunc(depths, func(d Depth) bool { return d.Known }) {
-		return newRefusal(summary, fmt.Sprintf("%sCurrently %s. Drain them first, or set delete_non_empty = true.", detail,
-			ListDepths(depths)))
-	}
-	return newWarning(summary, detail+"Apply refuses unless they are empty.")
-}
-
-// CheckConsumers warns before a topic's queue with n consumers is deleted. Consumers keep the queue empty, so its
-// message count does not show that it is in use.
-func CheckConsumers(vhost, topic, queue string, n int, addressAdvice string) Findings {
-	return newWarning(fmt.Sprintf("Topic %q is in use", topic), fmt.Sprintf("This plan deletes queue %q in vhost %q, "+
-		"which has %d %s. The apply refuses if messages still arrive then. Stop the topic's publishers and consumers "+
-		"first. %s", queue, vhost, n, plural.Of(n, "consumer", "consumers"), addressAdvice)).When(n > 0)
-}
-
-// CheckHoldRoute refuses a plan that removes the route through which a topic's retries reach a hold queue.
-func CheckHoldRoute(vhost, topic, queue, exchange string, isUnbound bool) Findings {
-	return newRefusal(fmt.Sprintf("Topic %q needs queue %q", topic, queue), fmt.Sprintf("This plan unbinds the queue "+
-		"from exchange %q in vhost %q, through which retries reach it. Give the topic and the hold ladder the same "+
-		"convention.", exchange, vhost)).When(isUnbound)
-}
-
-// ShardChange is the change of a topic that may have shards.
-type ShardChange struct {
-	Change     Change
-	WasSharded bool
-	// Usage says how an old shard is in use, or is "".
-	Usage string
-	// Exchange spreads keys over the old shards. Inbound has the live bindings to it, and Own has the topic's.
-	Exchange     string
-	Inbound, Own []rmqtopology.Binding
-}
-
-// NeedsCheck reports whether the set of shards changes, and a loss is not accepted. It needs no facts of the broker.
-func (s ShardChange) NeedsCheck() bool {
-	c := s.Change
-	return s.WasSharded && !c.Options.Discard && !slices.Equal(QueueNames(c.Before.Queues), QueueNames(c.After.Queues))
-}
-
-// Refuse refuses to change the set of shards while the topic is in use, or while other bindings route to the old set.
-// A plan and an apply both call it.
-func (s ShardChange) Refuse() error {
-	switch foreign := SubtractBindings(s.Inbound, s.Own); {
-	case !s.NeedsCheck():
-	case s.Usage != "":
-		return fmt.Errorf("in vhost %q %s. Keys would move to other shards and lose their order. "+
-			"Stop the topic's publishers and consumers, and drain it first", s.Change.VHost, s.Usage)
-	case len(foreign) > 0 && slices.Contains(s.Change.OldExchanges(), s.Exchange):
-		return fmt.Errorf("in vhost %q the topic would stop using exchange %q, which would then drop the messages of "+
-			"these bindings:\n%s\nRemove them first", s.Change.VHost, s.Exchange, ListBindings(foreign))
-	}
-	return nil
 }

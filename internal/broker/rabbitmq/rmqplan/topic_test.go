@@ -20,7 +20,7 @@ func TestTopic(t *testing.T) {
 	inPlace, republish := retry("", 0), retry(topology.Republish, time.Hour)
 	check := func(s spec, acknowledged ...string) Findings {
 		s.Topic = "t"
-		return CheckTopic(s, acknowledged)
+		return checkTopicSettings(s).Unacknowledged(acknowledged)
 	}
 	add := func(warning, want string, reported spec, passing ...spec) {
 		expect(t, warning, check(reported), fmt.Sprintf(`%s|Topic "t" |[%q]`, want, warning))
@@ -52,18 +52,27 @@ func TestTopicSources(t *testing.T) {
 		`Warning: Queue "t" is still|Apply refuses`:                             {{Text: "unknown"}},
 		`Warning: Queue "t" is still|plan destroys`:                             nil,
 	} {
-		expect(t, "sources", Findings{CheckTopicSources("/", "t", ActionDestroy, []string{"s"}, depths)}, want)
+		expect(t, "sources", Findings{checkTopicSources("/", "t", ActionDestroy, []string{"s"}, depths)}, want)
 	}
 }
 
 func TestTopicInUse(t *testing.T) {
 	t.Parallel()
+	check := func(removal Removal, f TopicFacts) Findings {
+		e := Edit{Removal: removal, Topic: &TopicEdit{Name: "t", OldName: "t"}}
+		return e.Judge(EditFacts{Topic: f})
+	}
+	destroyed, replaced := Removal{Destroyed: true}, Removal{Replaced: true}
+	idle := TopicFacts{Use: Use{Queue: "q", Consumers: 1}}
+	busy := TopicFacts{Use: Use{Queue: "q", Consumers: 1, HasTraffic: true}}
+
 	rules{
-		`Warning: Topic "t" is in use|queue "q"|has 1 consumer.|ADVICE`: {
-			CheckConsumers("/", "t", "q", 1, "ADVICE"), CheckConsumers("/", "t", "q", 0, "ADVICE"),
+		`Warning: Topic "t" is in use|queue "q"|has 1 consumer.|moved block`: {
+			check(destroyed, idle), check(destroyed, TopicFacts{}),
 		},
+		`Error: Topic "t" is in use|a minute without traffic`: {check(replaced, busy), check(replaced, idle)},
 		`Error: Topic "t" needs queue "q"|from exchange "e"`: {
-			CheckHoldRoute("/", "t", "q", "e", true), CheckHoldRoute("/", "t", "q", "e", false),
+			check(Removal{}, TopicFacts{UnboundHold: &rmqtopology.Binding{Source: "e", Destination: "q"}}),
 		},
 	}.check(t)
 }

@@ -1,10 +1,6 @@
 package rmqplan
 
-import (
-	"fmt"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-)
+import "fmt"
 
 // A plan says once that it could not read the broker, and once that its user may not write.
 const (
@@ -12,52 +8,65 @@ const (
 	keyReadOnly  = "read-only"
 )
 
-// Unchecked warns that the plan was not checked against the broker, and gives the reason.
-func Unchecked(cause error) topology.Finding {
-	return newWarning("The plan was not checked against the broker", "This plan may not report existing objects, "+
-		"policies, hold queue consumers, dead-letter cycles, or messages in queues that it deletes. "+
-		"Apply still refuses to take over existing objects or to delete queues that hold messages.").
-		Because(cause).Once(keyUnchecked)
+// Gaps are the facts about what a plan could not find out.
+type Gaps struct {
+	// Unread is the error of the first read that failed. It may say that the endpoints belong to two clusters, or that
+	// the broker is not RabbitMQ.
+	Unread                       error
+	IsTwoClusters, IsOtherBroker bool
+	// MissingVHost names the resource's vhost if that does not exist.
+	MissingVHost string
+	// Denied says what the provider's user may not do, as in `change "orders"`.
+	Denied string
 }
 
-// VHostMissing takes the place of [Unchecked] if the vhost does not exist.
-func VHostMissing(vhost string) topology.Finding {
-	return newWarning(fmt.Sprintf("Vhost %q does not exist", vhost),
-		"This plan creates objects in the vhost. Create the vhost first, or in the same run.").Once(keyUnchecked)
-}
-
-// ReadOnly warns that the provider's user may not do something.
+// Check warns that the plan is incomplete. It refuses a broker that apply would refuse.
 //
 // A CI pipeline often plans as a RabbitMQ user who may only read, and applies as another user. A missing permission
 // therefore fails a plan only if the user may change the object itself, and is thus likely to run the apply too. Apply
 // checks again.
-func ReadOnly(action string) topology.Finding {
-	return newWarning("Parts of the plan were not checked", "The provider's user may not "+action+". Without write "+
-		"access, a plan cannot check permissions and AMQP access, or whether RabbitMQ accepts new arguments and "+
+func (g Gaps) Check() (found Findings) {
+	switch {
+	case g.IsTwoClusters:
+		return refuseError("The endpoints belong to different brokers", "", g.Unread)
+	case g.IsOtherBroker:
+		return refuseError("The broker is not RabbitMQ", "", g.Unread)
+	case g.MissingVHost != "":
+		found = append(found, newWarning(fmt.Sprintf("Vhost %q does not exist", g.MissingVHost),
+			"This plan creates objects in the vhost. Create the vhost first, or in the same run.").Once(keyUnchecked))
+	case g.Unread != nil:
+		found = append(found, newWarning("The plan was not checked against the broker", "This plan may not report "+
+			"existing objects, policies, hold queue consumers, dead-letter cycles, or messages in queues that it deletes. "+
+			"Apply still refuses to take over existing objects or to delete queues that hold messages.").
+			Because(g.Unread).Once(keyUnchecked))
+	}
+
+	readOnly := newWarning("Parts of the plan were not checked", "The provider's user may not "+g.Denied+". Without "+
+		"write access, a plan cannot check permissions and AMQP access, or whether RabbitMQ accepts new arguments and "+
 		"policies. Without the tag administrator, it cannot refresh vhosts, users and permissions. Apply needs a "+
-		"user with that access, and checks each resource before it changes it.").Once(keyReadOnly)
+		"user with that access, and checks each resource before it changes it.")
+	return append(found, readOnly.Once(keyReadOnly).When(g.Denied != "")...)
 }
 
-// CheckForbiddenTrial reports that the provider's user may not declare the temporary object of a trial. That matters
-// only if the plan replaces the real object. A user who may not change that object either gets [ReadOnly] instead.
-func CheckForbiddenTrial(kind, vhost, name string, replaces, isReadOnly bool) Findings {
-	if !replaces || isReadOnly {
-		return nil
-	}
-	return Findings{newWarning(fmt.Sprintf("The replacement of %q was not tested", name),
+// Tried is the result of a trial. In a trial, a plan declares a temporary object to find out whether RabbitMQ accepts
+// the settings of the real one.
+type Tried struct {
+	// Refusal is RabbitMQ's reason for rejecting the object, or "".
+	Refusal string
+	// IsForbidden is true if the provider's user may change the real object, but may not declare the temporary one.
+	IsForbidden bool
+}
+
+// checkForbidden warns of a forbidden trial. That matters only if the plan replaces the real object.
+func (t Tried) checkForbidden(kind, vhost, name string, replaces bool) Findings {
+	return newWarning(fmt.Sprintf("The replacement of %q was not tested", name),
 		fmt.Sprintf("The provider's user may not declare a trial %s in vhost %q. If RabbitMQ refuses the new settings, "+
 			"apply fails. Give the user the configure permission on names that start with %q, and plan again.",
-			kind, vhost, name+"-trial-"))}
+			kind, vhost, name+"-trial-")).When(t.IsForbidden && replaces)
 }
 
-// CheckUnknownRoutes warns that the routes of a custom topic that depends on unknown values were not checked.
-func CheckUnknownRoutes(isCustom, isApplying bool) Findings {
-	return newWarning("The routes were not checked", "The topic depends on values that are not known yet. Plan again "+
-		"after the apply, before you publish to it.").When(isCustom && !isApplying)
-}
-
-// CheckUnknownInputs warns that existing queues depend on attributes that are not known yet. It names the first ones.
-func CheckUnknownInputs(queues, unknown []string) Findings {
+// checkUnknownInputs warns that existing queues depend on attributes that are not known yet. It names the first ones.
+func checkUnknownInputs(queues, unknown []string) Findings {
 	if len(queues) == 0 || len(unknown) == 0 {
 		return nil
 	}

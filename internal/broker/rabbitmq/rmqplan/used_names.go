@@ -77,26 +77,29 @@ func (s Step) KeptName(vhost string) topology.Finding {
 		"stays, because %s. %s %s", vhost, s.From, s.KeptNameReason(), effect, s.ReleaseAdvice()))
 }
 
-// ExplainKeptNames says whether the old queues that earlier moves have kept stay after the apply.
-func (c Change) ExplainKeptNames(pending []Step) (found Findings) {
+// explainKeptNames says whether the old queues that earlier moves have kept stay after the apply.
+func (c Change) explainKeptNames(pending []Step) Findings {
 	kept := slices.DeleteFunc(slices.Clone(pending), func(s Step) bool { return !s.Options.KeepsName })
 
+	var staying, ending Findings
 	for _, s := range c.RefreshMoves(kept) {
 		if s.Options.KeepsName {
-			found = append(found, s.KeptName(c.VHost))
+			staying = append(staying, s.KeptName(c.VHost))
 			continue
 		}
 
-		found = append(found, newWarning(fmt.Sprintf("The old queue %q will be deleted", s.From),
-			fmt.Sprintf("In vhost %q its messages move to queue %q. It is deleted once no other queue dead-letters to it "+
-				"by name, and RabbitMQ then drops the messages that are published to that name.", c.VHost, s.To)))
+		ends := newWarning(fmt.Sprintf("The old queue %q will be deleted", s.From),
+			fmt.Sprintf("In vhost %q the messages of queue %q move to queue %q.", c.VHost, s.From, s.To))
+		ends.Cause = "An old queue is deleted once no other queue dead-letters to it by name, and RabbitMQ then drops " +
+			"the messages that are published to that name."
+		ending = append(ending, ends)
 	}
-	return found
+	return append(staying.asOneCause(), ending.asOneCause()...)
 }
 
-// CheckKeptNames refuses to create a queue whose name another resource keeps after a rename.
-func (r Resource) CheckKeptNames(pending []Step) Findings {
-	for _, s := range pending {
+// checkKeptNames refuses to create a queue whose name another resource keeps after a rename.
+func (r Resource) checkKeptNames(f Facts) Findings {
+	for _, s := range f.Pending {
 		isWanted := slices.Contains(QueueNames(r.Objects.Queues), s.From)
 		isRevert := r.StateArguments[s.To] != nil
 		if s.Options.KeepsName && isWanted && !isRevert && !r.Adopt {

@@ -27,15 +27,29 @@ func RefuseVHostSettings(vhost, defaultType string, isProtected bool, version st
 	return nil
 }
 
-// CheckDefaultTypeChange warns of queues that have the vhost's old default type. After the change, redeclaring such a
-// queue without a type fails. The broker does not show whether applications declare them that way. The parameter
-// object describes the vhost, and lasting has its queues that are neither exclusive nor auto-delete.
-func CheckDefaultTypeChange(object, oldType string, lasting []rmqtopology.Queue) Findings {
-	old := slices.DeleteFunc(slices.Clone(lasting), func(q rmqtopology.Queue) bool { return string(q.Type) != oldType })
-	return newWarning("Existing queues have the old default type", fmt.Sprintf("In %s, the type stays %q for %s. After "+
-		"this change, an application that declares one of them without x-queue-type fails with 406 PRECONDITION_FAILED. "+
-		"Have applications state the type first.", object, oldType, NameQueues(QueueNames(old))),
-	).At("default_queue_type").When(len(old) > 0)
+// VHostFacts are the facts about the plan of a vhost. A zero value finds nothing.
+type VHostFacts struct {
+	Access
+	// Unsupported is the result of [RefuseVHostSettings].
+	Unsupported error
+	// OldType is the default queue type that the plan changes. Lasting then has the queues that are neither exclusive
+	// nor auto-delete.
+	OldType string
+	Lasting []rmqtopology.Queue
+}
+
+// Check judges a vhost that the plan keeps or creates. [VHostRemoval] judges the queues of a removed one.
+func (v VHostFacts) Check() Findings {
+	// The broker does not show whether applications declare these queues without a type.
+	old := slices.DeleteFunc(slices.Clone(v.Lasting), func(q rmqtopology.Queue) bool { return string(q.Type) != v.OldType })
+	hasOldType := newWarning("Existing queues have the old default type", fmt.Sprintf("In %s, the type stays %q for %s. "+
+		"After this change, an application that declares one of them without x-queue-type fails with 406 "+
+		"PRECONDITION_FAILED. Have applications state the type first.", v.Object, v.OldType, NameQueues(QueueNames(old))))
+
+	return slices.Concat(
+		refuseError("The broker does not support a setting", "", v.Unsupported), v.Access.Check(),
+		hasOldType.At("default_queue_type").When(len(old) > 0),
+	)
 }
 
 // VHostRemoval is the destroy or the rename of a vhost.
@@ -44,8 +58,8 @@ type VHostRemoval struct {
 	IsRename, IsProtected bool
 	// Queues are deleted with the vhost. InUse has those with messages or consumers, unless their loss is accepted.
 	Queues, InUse []string
-	// BlocksDestroy is true if the plan destroys everything else, and queues are still in use.
-	BlocksDestroy bool
+	// IsUpdatePlan is true if the plan is certainly not that of terraform destroy.
+	IsUpdatePlan bool
 }
 
 // Check reports what would block the delete. A rename is refused if there are any queues: Terraform would destroy the
@@ -62,9 +76,9 @@ func (v VHostRemoval) Check() Findings {
 	case v.IsRename:
 		return Findings{newRefusal(summary, fmt.Sprintf("This plan replaces vhost %q, which has %s. Add a second vhost "+
 			"resource, move the topics there, and then remove this one.", v.Name, NameQueues(v.Queues)))}
-	case v.BlocksDestroy:
+	case len(v.InUse) > 0 && !v.IsUpdatePlan:
 		return Findings{newRefusal(summary, fmt.Sprintf("This plan destroys vhost %q, which still has %s in use. %s.",
-			v.Name, NameQueues(v.InUse), BusyVHostAdvice)+DestroyFirstAdvice)}
+			v.Name, NameQueues(v.InUse), BusyVHostAdvice)+DestroyFirstAdvice)}.untilPlanned()
 	case len(v.InUse) > 0:
 		return Findings{newWarning(summary, fmt.Sprintf("This plan destroys vhost %q, which has %s in use. Apply refuses "+
 			"unless this plan destroys these queues too.", v.Name, NameQueues(v.InUse)))}

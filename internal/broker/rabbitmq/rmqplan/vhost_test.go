@@ -36,8 +36,8 @@ func TestVHostRemoval(t *testing.T) {
 		`Error: Vhost "v" is protected`:                      {IsProtected: true},
 		`Error: Vhost "v" has queues|replaces|the queue "q"`: {IsRename: true, Queues: one},
 		"": {IsRename: true},
-		`Error: Vhost "v" has queues|"q" in use|delete_non_empty`: {Queues: many, InUse: one, BlocksDestroy: true},
-		`Warning: Vhost "v" has queues|Apply refuses`:             {Queues: many, InUse: one},
+		`Error: Vhost "v" has queues|"q" in use|delete_non_empty`: {Queues: many, InUse: one},
+		`Warning: Vhost "v" has queues|Apply refuses`:             {Queues: many, InUse: one, IsUpdatePlan: true},
 		`Warning: Vhost "v" has queues|with it 11 queues`:         {Queues: many},
 	} {
 		v.Name = "v"
@@ -49,6 +49,7 @@ func TestDefaultTypeChange(t *testing.T) {
 	t.Parallel()
 	queues := []rmqtopology.Queue{{Name: "a", Type: "classic"}, {Name: "b", Type: "quorum"}, {Name: "c", Type: "classic"}}
 	rules{`Warning[default_queue_type]: Existing queues have the old|stays "classic" for the queues "a", "c".`: {
-		CheckDefaultTypeChange("V", "classic", queues), CheckDefaultTypeChange("V", "classic", queues[1:2]),
+		VHostFacts{OldType: "classic", Lasting: queues}.Check(),
+		VHostFacts{OldType: "classic", Lasting: queues[1:2]}.Check(),
 	}}.check(t)
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
@@ -64,72 +63,12 @@ func accessID(names ...types.String) types.String {
 	return types.StringValue(id.String())
 }
 
-// viewForPlan returns a view (a caching reader of the management API) for a plan's checks, and the name of the
-// provider's user. The view is nil if the checks are to be skipped. Apply repeats them all.
-func (r *accessResource) viewForPlan(
-	ctx context.Context, diags *diag.Diagnostics,
-) (view *rmqadmin.View, providerUser string) {
-	r.Runtime.RefuseUnconfigured(diags)
-	client, err := r.Runtime.ClientForChecks()
-	if err == nil {
-		providerUser, err = client.Administrator(ctx)
-	}
-	switch {
-	case errors.Is(err, rmqadmin.ErrPermission):
-		r.Runtime.WarnReadOnly(diags, manageAccessAction)
-	case err != nil:
-		r.Runtime.WarnUnchecked(diags, err)
-	default:
-		return client.View(), providerUser
-	}
-	return nil, ""
-}
-
 // clientForApply returns the client for an apply, and the name of the provider's user.
 func (r *accessResource) clientForApply(ctx context.Context) (admin *rmqadmin.Client, providerUser string, err error) {
 	if admin, err = r.Runtime.ClientForWrite(); err == nil {
 		providerUser, err = admin.Administrator(ctx)
 	}
 	return admin, providerUser, err
-}
-
-// checkCreate reports [rmqplan.CheckAccessCreate]. The parameter err is the error of reading whether the object exists.
-func (r *accessResource) checkCreate(
-	key, description string, id types.String, exists bool, err error, diags *diag.Diagnostics,
-) {
-	if err != nil {
-		r.Runtime.WarnUnchecked(diags, err)
-		return
-	}
-	isCreatedTwice := !exists && r.Runtime.Claims.Add(key, rmqchange.Creates)&rmqchange.Creates != 0
-	rmqchange.AddFindings(diags, rmqplan.CheckAccessCreate(description, r.importBlock(id), exists, isCreatedTwice)...)
-}
-
-// claimRemoval records that the plan removes a vhost or user, and reports [rmqplan.CheckAccessRemoval]. The parameter
-// description names the vhost or user.
-func (r *accessResource) claimRemoval(key, description string, diags *diag.Diagnostics) {
-	isUsed := r.Runtime.Claims.Add(key, rmqchange.Destroys)&tfutil.Uses != 0
-	rmqchange.AddFindings(diags, rmqplan.CheckAccessRemoval(description, true, isUsed)...)
-}
-
-// claimUse records that a resource needs a vhost or user. It adds an error if the plan removes that vhost or user.
-func (r *accessResource) claimUse(key, description string, diags *diag.Diagnostics) {
-	isRemoved := r.Runtime.Claims.Add(key, tfutil.Uses)&rmqchange.Destroys != 0
-	rmqchange.AddFindings(diags, rmqplan.CheckAccessRemoval(description, isRemoved, true)...)
-}
-
-// refuseDisconnect refuses a change that cuts off a user's open connections to a vhost, or to any if vhost is "".
-func (r *accessResource) refuseDisconnect(ctx context.Context, user, vhost, change string, diags *diag.Diagnostics) {
-	client, err := r.Runtime.ReachableClient()
-	if err != nil {
-		return // viewForPlan has reported it
-	}
-	counts, err := client.UserConnections(ctx, user)
-	if err != nil {
-		r.Runtime.WarnUnchecked(diags, err)
-		return
-	}
-	rmqchange.AddFindings(diags, rmqplan.CheckDisconnect(user, vhost, change, counts)...)
 }
 
 func (r *accessResource) importBlock(id types.String) string {
@@ -164,7 +103,7 @@ func (r *accessResource) isRefreshable(
 ) bool {
 	switch {
 	case !isImport && errors.Is(err, rmqadmin.ErrPermission):
-		r.Runtime.WarnReadOnly(&resp.Diagnostics, manageAccessAction)
+		r.Runtime.Write(&resp.Diagnostics, rmqplan.Gaps{Denied: manageAccessAction}.Check())
 	case err != nil:
 		rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the "+r.noun, err)
 	case !found:
@@ -174,3 +113,27 @@ func (r *accessResource) isRefreshable(
 }
 
 const manageAccessAction = "manage vhosts, users and permissions"
+
+// edit has the models of a plan. plan is nil for a destroy, and state is nil for a create.
+type edit[Model any] struct {
+	config, plan, state *Model
+	isReplaced          bool
+}
+
+func readEdit[Model any](
+	ctx context.Context, rt *rmqconfig.Runtime, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse,
+) (e edit[Model]) {
+	e.config, e.plan, e.state = tfutil.PlanModels[Model](ctx, req, &resp.Diagnostics)
+	rt.RefuseUnconfigured(&resp.Diagnostics)
+	if e.plan != nil {
+		rt.Claims.KeepsAny.Store(true)
+	}
+	return e
+}
+
+// save makes the resolved model the plan.
+func (e edit[Model]) save(ctx context.Context, resp *resource.ModifyPlanResponse) edit[Model] {
+	resp.Diagnostics.Append(resp.Plan.Set(ctx, e.plan)...)
+	e.isReplaced = len(resp.RequiresReplace) > 0
+	return e
+}

@@ -35,8 +35,8 @@ func (r *policyResource) warnOfDrift(
 
 	vhost := state.VHost.ValueString()
 	objects, err := view.Routes(ctx, vhost)
-	if err != nil {
-		r.Runtime.WarnUnchecked(diags, err)
+	if g := r.Runtime.Gatherer(); !g.OK(err) {
+		r.Runtime.Write(diags, g.Gaps.Check())
 		return
 	}
 

@@ -177,7 +177,8 @@ func (r *policyResource) checkStep(
 ) error {
 	live, err := client.Snapshot(ctx, step.vhost)
 	if err == nil && step.New != nil {
-		if r.checkName(plan, step, live.Policies).Refuses() {
+		sameName := findPolicy(live.Policies, step.New.Name)
+		if rmqplan.CheckPolicyName("", "", step.Old, step.New, sameName).Refuses() {
 			err = rmqplan.ExistsError(plan.String(), r.importBlock(plan.ID))
 		}
 	}

@@ -6,14 +6,10 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/impact"
 )
 
@@ -51,126 +47,151 @@ func (r *policyResource) policySteps(ctx context.Context, plan, state *policyMod
 }
 
 func (r *policyResource) ModifyPlan(
-	ctx context.Context,
-	req resource.ModifyPlanRequest,
-	resp *resource.ModifyPlanResponse,
+	ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse,
 ) {
 	diags := &resp.Diagnostics
-	config, plan, state := tfutil.PlanModels[policyModel](ctx, req, diags)
+	e := r.resolve(ctx, req, resp)
 	if diags.HasError() {
 		return
 	}
-	if plan != nil {
-		r.Runtime.Claims.KeepsAny.Store(true)
-		plan.VHost = r.Runtime.PlannedVHost(config.VHost, cmp.Or(state, &policyModel{}).VHost, diags)
-		plan.ID = accessID(plan.VHost, plan.Name)
-		diags.Append(resp.Plan.Set(ctx, plan)...)
-		if plan.policy() == nil {
-			if state != nil {
-				r.Runtime.Claims.Add(state.key(), rmqchange.KeepsUnknown)
-			}
-			return // the apply checks it
-		}
-	}
-	if r.Runtime.Applying.Load() || !r.claim(plan, state, diags) {
+
+	g := gatherer{Gatherer: r.Runtime.Gatherer()}
+	facts, steps := r.gather(ctx, &g, e)
+
+	found := facts.Check()
+	if len(steps) == 0 || found.Refuses() {
+		r.Runtime.Report(ctx, diags, rmqchange.Verdict{Gaps: g.Gaps, Findings: found})
 		return
 	}
-	if plan != nil {
-		r.claimUse(rmqchange.VHostKey(plan.VHost.ValueString()), fmt.Sprintf("vhost %s", plan.VHost), diags)
-	}
-	steps := r.policySteps(ctx, plan, state)
-	for _, step := range steps {
-		r.Runtime.RoutingOf(step.vhost).PlanPolicy(step.Change)
-	}
-	// Skip the checks of an update if nothing was refreshed, because Terraform may be planning it again inside an
-	// apply. Check a delete even then, as in terraform destroy: an apply does not plan its deletes again.
-	if len(steps) == 0 || !r.Runtime.MayQueryBroker(state != nil && plan != nil) {
-		return
-	}
-	client, err := r.Runtime.ReachableClient()
-	if err == nil {
-		err = r.checkWrite(ctx, client, plan, steps[0], diags)
+
+	// Only a policy that passes is tried on the broker, and waits for other resources.
+	risks := &policyRisks{Runtime: r.Runtime.Runtime, steps: steps, isDelete: e.plan == nil}
+	facts.TrialRefusal = g.tryPolicy(ctx, steps[0])
+	risks.awaitOwners(ctx)
+
+	isAnswered := r.Runtime.Report(ctx, diags, rmqchange.Verdict{
+		Gaps: g.Gaps, Findings: facts.Check(), Subject: steps[0].String(), Open: risks.judge,
+	})
+	if risks.isDelete {
+		risks.exemptions(ctx, isAnswered).store(ctx, resp.Private, diags)
 	}
 	for _, step := range steps {
-		if err != nil || diags.HasError() {
-			break
-		}
-		exempt := r.checkRisks(ctx, client, step, plan == nil, diags)
-		r.Runtime.WarnOfFullQueues(ctx, rmqchange.PolicyWrite{VHost: step.vhost, Change: step.Change}, diags)
-		if plan == nil {
-			exempt.shared = r.Runtime.DestroyedQueues.Take()
-			exempt.guarded = r.Runtime.GuardedDeletes(append(exempt.certainKeys(step.vhost), exempt.shared...)...)
-			exempt.store(ctx, resp.Private, diags)
-		}
 		if !diags.HasError() {
-			r.Runtime.RecheckQueues(ctx, step.vhost, step.Change, diags)
+			r.Runtime.ReportAffectedQueues(ctx, diags, step.vhost, step.Change)
 		}
 	}
-	r.Runtime.WarnUnchecked(diags, err)
 }
 
-// claim records that the resource manages its policy. It adds an error and returns false if the policy is claimed
-// twice, either by two resources or by -replace, which plans a resource twice.
-func (r *policyResource) claim(plan, state *policyModel, diags *diag.Diagnostics) bool {
-	var found rmqplan.Findings
-	if state != nil && (plan == nil || plan.key() != state.key()) {
-		found = rmqplan.CheckPolicyOwners(state.String(), r.Runtime.Claims.Add(state.key(), rmqchange.Destroys) != 0)
+func (r *policyResource) resolve(
+	ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse,
+) edit[policyModel] {
+	e := readEdit[policyModel](ctx, r.Runtime, req, resp)
+	if e.plan == nil || resp.Diagnostics.HasError() {
+		return e
 	}
-	if plan != nil && r.Runtime.Claims.Add(plan.key(), rmqchange.Keeps) != 0 {
-		found = rmqplan.CheckPolicyOwners(plan.String(), true)
+
+	e.plan.VHost = r.Runtime.PlannedVHost(e.config.VHost, cmp.Or(e.state, &policyModel{}).VHost)
+	e.plan.ID = accessID(e.plan.VHost, e.plan.Name)
+	return e.save(ctx, resp)
+}
+
+// gather claims the policy, and reads the facts about its write. It returns the steps whose risks the plan checks.
+func (r *policyResource) gather(
+	ctx context.Context, g *gatherer, e edit[policyModel],
+) (facts rmqplan.PolicyFacts, steps []policyStep) {
+	plan, state := e.plan, e.state
+	if plan != nil && plan.policy() == nil {
+		if state != nil {
+			g.Claims.Add(state.key(), rmqchange.KeepsUnknown)
+		}
+		return facts, nil // the apply checks a policy with unknown values
 	}
-	rmqchange.AddFindings(diags, found...)
-	return !found.Refuses()
+	if g.Applying.Load() {
+		return facts, nil
+	}
+	if facts.ClaimedTwice = g.claimPolicy(plan, state); facts.ClaimedTwice != "" {
+		return facts, nil
+	}
+
+	if plan != nil {
+		g.facts.Object = plan.String()
+		g.facts.ImportBlock = r.importBlock(plan.ID)
+		g.claimUse(rmqchange.VHostKey(plan.VHost.ValueString()), fmt.Sprintf("vhost %s", plan.VHost))
+		facts.Access = g.facts
+	}
+	steps = r.policySteps(ctx, plan, state)
+	for _, step := range steps {
+		g.RoutingOf(step.vhost).PlanPolicy(step.Change)
+	}
+
+	// Skip the checks of an update if nothing was refreshed, because Terraform may be planning it again inside an
+	// apply. Check a delete even then, as in terraform destroy: an apply does not plan its deletes again.
+	if len(steps) == 0 || !g.MayQueryBroker(state != nil && plan != nil) || !g.readWrite(ctx, steps[0], &facts) {
+		return facts, nil
+	}
+	return facts, steps
+}
+
+// claimPolicy records that the resource manages its policy. It describes a policy that is claimed twice.
+func (g *gatherer) claimPolicy(plan, state *policyModel) (claimedTwice string) {
+	isRemoved := state != nil && (plan == nil || plan.key() != state.key())
+	if isRemoved && g.Claims.Add(state.key(), rmqchange.Destroys) != 0 {
+		claimedTwice = state.String()
+	}
+	if plan != nil && g.Claims.Add(plan.key(), rmqchange.Keeps) != 0 {
+		claimedTwice = plan.String()
+	}
+	return claimedTwice
+}
+
+// readWrite reads what RabbitMQ would refuse, and whether the name is taken. It returns false if it cannot.
+func (g *gatherer) readWrite(ctx context.Context, step policyStep, facts *rmqplan.PolicyFacts) bool {
+	view, ok := g.CheckedView()
+	if !ok {
+		return false
+	}
+
+	name := step.Old
+	if step.New != nil {
+		name = step.New.Name
+	}
+	if lacksTag, isReadOnly := g.LacksPolicymaker(ctx, step.vhost, name); lacksTag && !isReadOnly {
+		facts.NoPolicymaker = errNeedsPolicymaker
+	}
+	if step.New == nil || g.Admin.VHostGone(ctx, step.vhost) {
+		return true
+	}
+
+	policies, err := view.Policies(ctx, step.vhost)
+	facts.Change = step.Change
+	facts.Live = findPolicy(policies, name)
+	facts.Full = g.FullQueues(ctx, rmqchange.PolicyWrite{VHost: step.vhost, Change: step.Change})
+	return g.OK(err)
+}
+
+// tryPolicy returns RabbitMQ's reason for rejecting a step's policy, or "".
+func (g *gatherer) tryPolicy(ctx context.Context, step policyStep) (refusal string) {
+	isReadOnly := g.Gaps.Denied != ""
+	if step.New == nil || isReadOnly {
+		return ""
+	}
+	if !g.Admin.VHostGone(ctx, step.vhost) {
+		refusal, err := g.Admin.ValidatePolicy(ctx, step.vhost, *step.New)
+		g.OK(err)
+		return refusal
+	}
+
+	// This run may still create the vhost. Any other vhost gives the same result, if the user may use it.
+	vhosts, _ := g.Admin.VHosts(ctx)
+	for _, vhost := range vhosts[:min(len(vhosts), maxTrialVHosts)] {
+		if refusal, err := g.Admin.ValidatePolicy(ctx, vhost, *step.New); err == nil {
+			return refusal
+		}
+	}
+	return ""
 }
 
 var errNeedsPolicymaker = errors.New(`the provider's user may not write policies. Add "policymaker" to its tags`)
 
-// checkWrite refuses a request that RabbitMQ would refuse, and a name that is taken.
-func (r *policyResource) checkWrite(
-	ctx context.Context, client *rmqadmin.Client, plan *policyModel, step policyStep, diags *diag.Diagnostics,
-) error {
-	name := step.Old
-	if plan != nil {
-		name = step.New.Name
-	}
-	mayWrite, err := client.MayWritePolicies(ctx)
-	readOnly := err == nil && !mayWrite
-	found := rmqplan.CheckPolicymaker("", errNeedsPolicymaker, readOnly,
-		readOnly && r.Runtime.PlansReadOnly(ctx, step.vhost, name, diags))
-	rmqchange.AddFindings(diags, found...)
-	if found.Refuses() || plan == nil {
-		return nil
-	}
-	if client.VHostGone(ctx, step.vhost) {
-		// This run may still create the vhost. Any other vhost gives the same result, if the user may use it.
-		vhosts, _ := client.VHosts(ctx)
-		for _, vhost := range vhosts[:min(len(vhosts), maxTrialVHosts)] {
-			if refusal, err := client.ValidatePolicy(ctx, vhost, *step.New); err == nil {
-				rmqchange.AddFindings(diags, rmqplan.CheckPolicyTrial(plan.String(), refusal)...)
-				break
-			}
-		}
-		return nil
-	}
-	policies, err := client.View().Policies(ctx, step.vhost)
-	if err != nil {
-		return err
-	}
-	found = r.checkName(plan, step, policies)
-	rmqchange.AddFindings(diags, found...)
-	if found.Refuses() || readOnly {
-		return nil
-	}
-	refusal, err := client.ValidatePolicy(ctx, step.vhost, *step.New)
-	rmqchange.AddFindings(diags, rmqplan.CheckPolicyTrial(plan.String(), refusal)...)
-	return err
-}
-
 // maxTrialVHosts is the number of existing vhosts in which a plan tries to validate the policy of a new vhost.
 const maxTrialVHosts = 3
-
-// checkName is [rmqplan.CheckPolicyName] for a step that writes a policy.
-func (r *policyResource) checkName(plan *policyModel, step policyStep, live []rmqtopology.Policy) rmqplan.Findings {
-	return rmqplan.CheckPolicyName(plan.String(), r.importBlock(plan.ID), step.Old, step.New,
-		findPolicy(live, step.New.Name))
-}

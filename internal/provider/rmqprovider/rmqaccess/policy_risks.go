@@ -6,8 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/hashicorp/terraform-plugin-framework/diag"
-
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
@@ -16,71 +14,90 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-// checkRisks reports a step's risks to messages. Terraform may still plan a queue, binding or policy that removes them.
-func (r *policyResource) checkRisks(
-	ctx context.Context, client *rmqadmin.Client, step policyStep, isDelete bool, diags *diag.Diagnostics,
-) exemptions {
-	// Wait even if this looks like a full destroy. Terraform plans a removed resource before it refreshes it, so every
-	// plan looks like that until another resource is read or planned.
-	if isDelete {
-		r.awaitOwners(ctx, client.View(), step)
-	}
+// policyRisks gathers and judges the risks to messages of a policy's steps. Terraform may still plan a queue, binding
+// or policy that removes them.
+type policyRisks struct {
+	*rmqchange.Runtime
+	// steps has only one step for a delete.
+	steps    []policyStep
+	isDelete bool
+	// exempt is the result of the last judgment.
+	exempt exemptions
+}
 
-	var reported exemptions
-	isReported := r.Runtime.Ask(ctx, diags, tfutil.Question{
-		Subject: step.Change.String(),
-		IsOpen: func(ctx context.Context) bool {
-			risks, _, err := r.remainingRisks(ctx, client.View(), step, &diag.Diagnostics{})
-			return err == nil && slices.ContainsFunc(risks, mayResolve)
-		},
-		Report: func(ctx context.Context, diags *diag.Diagnostics) {
-			risks, exempt, err := r.finalRisks(ctx, client, step, isDelete, diags)
-			if err == nil {
-				risks, err = filterByDepth(ctx, client, step.vhost, risks)
-			}
-
-			reported = exempt
-			r.Runtime.DestroyedQueues.Add(exempt.certainKeys(step.vhost)...)
-			rmqchange.AddFindings(diags, rmqplan.CheckRisks(step.vhost, step.Change, risks, isDelete)...)
-			r.Runtime.WarnUnchecked(diags, err)
-		},
-	})
-	switch {
-	case isReported:
-		return reported
-	case !isDelete:
-		return exemptions{}
-	}
-
-	// The plan fails unless another resource removes each risk. The resource that reports them also reports an error.
-	risks, exempt, _ := r.finalRisks(ctx, client, step, isDelete, &diag.Diagnostics{})
-	for _, risk := range risks {
-		if risk.Kind == impact.Discards && rmqplan.IsBlocking(risk) {
-			exempt.presumed = append(exempt.presumed, risk.Queue)
+// judge is [rmqchange.Verdict.Open]. It counts messages only once no other resource can remove a risk.
+func (r *policyRisks) judge(ctx context.Context, g *rmqchange.Gatherer) (found rmqplan.Findings) {
+	for _, step := range r.steps {
+		risks, _, _ := r.remainingRisks(ctx, step) // the second loop notes an error
+		open := slices.DeleteFunc(risks, func(risk impact.Risk) bool { return !rmqplan.MayResolve(risk) })
+		if len(open) > 0 && !g.IsLast {
+			return rmqplan.CheckRisks(step.vhost, step.Change, open, r.isDelete)
 		}
 	}
-	return exempt
+
+	for _, step := range r.steps {
+		risks, exempt, err := r.finalRisks(ctx, step)
+		if err == nil {
+			risks, err = filterByDepth(ctx, r.Admin, step.vhost, risks)
+		}
+		g.OK(err)
+
+		r.exempt = exempt
+		r.DestroyedQueues.Add(exempt.certainKeys(step.vhost)...)
+		found = append(found, rmqplan.CheckRisks(step.vhost, step.Change, risks, r.isDelete)...)
+	}
+	return found
+}
+
+// exemptions returns what the plan of a delete passes to the apply. isAnswered is the result of the report.
+func (r *policyRisks) exemptions(ctx context.Context, isAnswered bool) *exemptions {
+	step := r.steps[0]
+
+	var exempt exemptions
+	if isAnswered {
+		exempt = r.exempt
+	} else {
+		// The plan fails unless another resource removes each risk. The resource that reports them also reports an error.
+		var risks []impact.Risk
+		risks, exempt, _ = r.finalRisks(ctx, step)
+		for _, risk := range risks {
+			if risk.Kind == impact.Discards && rmqplan.IsBlocking(risk) {
+				exempt.presumed = append(exempt.presumed, risk.Queue)
+			}
+		}
+	}
+
+	exempt.shared = r.DestroyedQueues.Take()
+	exempt.guarded = r.GuardedDeletes(append(exempt.certainKeys(step.vhost), exempt.shared...)...)
+	return &exempt
 }
 
 // awaitOwners waits until the plan shows whether the objects that would lose their routes are destroyed too. The apply
 // cannot find that out, because Terraform deletes a policy before the queues that it refers to. A policy that leaves
 // the question with another one occupies a worker in the apply until that one is deleted, so few should do that.
-func (r *policyResource) awaitOwners(ctx context.Context, view *rmqadmin.View, step policyStep) {
+func (r *policyRisks) awaitOwners(ctx context.Context) {
+	if !r.isDelete {
+		return
+	}
+
+	// Wait even if this looks like a full destroy. Terraform plans a removed resource before it refreshes it, so every
+	// plan looks like that until another resource is read or planned.
+	step := r.steps[0]
 	isUndecided := func(risk impact.Risk) bool {
 		isKept := r.keepsQueue(step.vhost, risk.Queue) ||
-			r.Runtime.Claims.Has(tfutil.ObjectKey("exchange", step.vhost, risk.Exchange), rmqchange.Keeps)
+			r.Claims.Has(tfutil.ObjectKey("exchange", step.vhost, risk.Exchange), rmqchange.Keeps)
 		return risk.LosesRoute && rmqplan.IsBlocking(risk) && !isKept
 	}
 
-	isAnswered := r.Runtime.AwaitBriefly(ctx, func() bool {
-		if r.Runtime.VainPolicyWaits.Load() >= waitsThatProveDestroy && !r.Runtime.IsUpdatePlan() {
+	isAnswered := r.AwaitBriefly(ctx, func() bool {
+		if r.VainPolicyWaits.Load() >= waitsThatProveDestroy && !r.IsUpdatePlan() {
 			return true
 		}
-		risks, _, err := r.remainingRisks(ctx, view, step, &diag.Diagnostics{})
+		risks, _, err := r.remainingRisks(ctx, step)
 		return err != nil || !slices.ContainsFunc(risks, isUndecided)
 	})
 	if !isAnswered {
-		r.Runtime.VainPolicyWaits.Add(1)
+		r.VainPolicyWaits.Add(1)
 	}
 }
 
@@ -90,13 +107,13 @@ const waitsThatProveDestroy = 3
 
 // remainingRisks returns a step's risks without those of the objects that the plan removes. exempt names the queues
 // among those objects that would discard messages.
-func (r *policyResource) remainingRisks(
-	ctx context.Context, view *rmqadmin.View, step policyStep, diags *diag.Diagnostics,
+func (r *policyRisks) remainingRisks(
+	ctx context.Context, step policyStep,
 ) (risks []impact.Risk, exempt exemptions, err error) {
 	const removes = rmqchange.Destroys | rmqchange.RenamesFrom
-	claims := &r.Runtime.Claims
+	claims := &r.Claims
 
-	risks, err = r.plannedRisks(ctx, view, step, diags)
+	risks, err = r.plannedRisks(ctx, step)
 	risks = slices.DeleteFunc(risks, func(risk impact.Risk) bool {
 		isRenamed := r.isRenamed(ctx, step.vhost, risk.Queue)
 		isRemoved := isRenamed || claims.DestroysQueue(step.vhost, risk.Queue) ||
@@ -115,35 +132,35 @@ func (r *policyResource) remainingRisks(
 }
 
 // isRenamed reports whether this plan, or an unfinished apply, moves a queue's traffic to another queue.
-func (r *policyResource) isRenamed(ctx context.Context, vhost, queue string) bool {
+func (r *policyRisks) isRenamed(ctx context.Context, vhost, queue string) bool {
 	queue = rmqplan.MigratedFrom(queue)
-	if r.Runtime.Claims.Has(tfutil.ObjectKey("queue", vhost, queue), rmqchange.RenamesFrom) {
+	if r.Claims.Has(tfutil.ObjectKey("queue", vhost, queue), rmqchange.RenamesFrom) {
 		return true
 	}
 
 	// This plan finishes an earlier rename only if it has the new queue.
-	j, err := r.Runtime.Journal(ctx, vhost)
+	j, err := r.Journal(ctx, vhost)
 	return err == nil && j.Has(func(s rmqplan.Step) bool {
 		return s.Kind == rmqplan.Move && s.From == queue && r.keepsQueue(vhost, s.To)
 	})
 }
 
-func (r *policyResource) keepsQueue(vhost, queue string) bool {
-	return r.Runtime.Claims.Has(tfutil.ObjectKey("queue", vhost, queue), rmqchange.Provides)
+func (r *policyRisks) keepsQueue(vhost, queue string) bool {
+	return r.Claims.Has(tfutil.ObjectKey("queue", vhost, queue), rmqchange.Provides)
 }
 
-// finalRisks is [policyResource.remainingRisks] if no other resource follows.
-func (r *policyResource) finalRisks(
-	ctx context.Context, client *rmqadmin.Client, step policyStep, isDelete bool, diags *diag.Diagnostics,
+// finalRisks is [policyRisks.remainingRisks] if no other resource follows.
+func (r *policyRisks) finalRisks(
+	ctx context.Context, step policyStep,
 ) (risks []impact.Risk, exempt exemptions, err error) {
-	risks, exempt, err = r.remainingRisks(ctx, client.View(), step, diags)
-	if err != nil || !isDelete || r.Runtime.IsUpdatePlan() {
+	risks, exempt, err = r.remainingRisks(ctx, step)
+	if err != nil || !r.isDelete || r.IsUpdatePlan() {
 		return risks, exempt, err
 	}
 
 	// This is a full destroy. Terraform plans a policy before the queues that it refers to, so their destroys are not
 	// known yet. Assume that idle queues are destroyed too, and only warn that they would discard messages.
-	live, err := client.Snapshot(ctx, step.vhost)
+	live, err := r.Admin.Snapshot(ctx, step.vhost)
 	if err != nil {
 		return nil, exemptions{}, err
 	}
@@ -159,17 +176,18 @@ func (r *policyResource) finalRisks(
 }
 
 // plannedRisks compares the step with the vhost, and with the changes that this run has planned so far.
-func (r *policyResource) plannedRisks(
-	ctx context.Context, view *rmqadmin.View, step policyStep, diags *diag.Diagnostics,
+func (r *policyRisks) plannedRisks(
+	ctx context.Context, step policyStep,
 ) (risks []impact.Risk, err error) {
+	view := r.Admin.View()
 	live, routesErr := view.Routes(ctx, step.vhost)
 	version, versionErr := view.Version(ctx)
 	if err := cmp.Or(routesErr, versionErr); err != nil {
 		return nil, err
 	}
-	routing := r.Runtime.RoutingOf(step.vhost)
+	routing := r.RoutingOf(step.vhost)
 	// FollowRoutes holds routing's lock during the callback, so the callback may read its fields.
-	r.Runtime.FollowRoutes(ctx, step.vhost, diags, func(m *routes.Map, _ routes.SettingsOf) {
+	err = r.FollowRoutes(ctx, step.vhost, func(m *routes.Map, _ routes.SettingsOf) {
 		queues := maps.Clone(routing.Queues)
 		for _, q := range live.Queues {
 			// Prefer the live queue to the planned queue, because the policy may be written before the queue changes.
@@ -185,12 +203,7 @@ func (r *policyResource) plannedRisks(
 		)
 		risks = v.Risks(step.Change, otherChanges)
 	})
-	return risks, nil
-}
-
-// mayResolve reports whether a risk blocks the change, but could be removed by another resource of the same run.
-func mayResolve(risk impact.Risk) bool {
-	return rmqplan.IsBlocking(risk) && risk.Kind != impact.Deletes
+	return risks, err
 }
 
 // filterByDepth counts the messages of each queue that risks losing stored messages, and drops the risk if the

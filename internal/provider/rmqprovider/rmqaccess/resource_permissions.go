@@ -1,7 +1,6 @@
 package rmqaccess
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -16,7 +15,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -111,68 +109,6 @@ func (*permissionsResource) Schema(_ context.Context, _ resource.SchemaRequest, 
 	}
 }
 
-func (r *permissionsResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	diags := &resp.Diagnostics
-	config, plan, state := tfutil.PlanModels[permissionsModel](ctx, req, diags)
-	if diags.HasError() {
-		return
-	}
-	if plan != nil {
-		r.Runtime.Claims.KeepsAny.Store(true)
-		plan.VHost = r.Runtime.PlannedVHost(config.VHost, cmp.Or(state, &permissionsModel{}).VHost, diags)
-		if state != nil {
-			r.Runtime.ReplaceChanged(resp, "vhost", state.VHost, plan.VHost)
-			r.Runtime.ReplaceChanged(resp, "user", state.User, plan.User)
-		}
-		plan.ID = accessID(plan.VHost, plan.User)
-		plan.computePatterns(ctx, state, diags)
-		diags.Append(resp.Plan.Set(ctx, plan)...)
-	}
-	view, providerUser := r.viewForPlan(ctx, diags)
-	if view == nil {
-		return
-	}
-	if err := cmp.Or(state, plan).refuseProviderUser(providerUser); err != nil {
-		rmqchange.AddBrokerError(diags, "The provider would lock itself out", err)
-		return
-	}
-	if plan == nil || plan.ID.IsUnknown() {
-		return
-	}
-	userInVHost := plan.userInVHost()
-	r.claimUse(userKey(userInVHost.User), fmt.Sprintf("user %q", userInVHost.User), diags)
-	r.claimUse(rmqchange.VHostKey(userInVHost.VHost), fmt.Sprintf("vhost %q", userInVHost.VHost), diags)
-	if !req.State.Raw.Equal(resp.Plan.Raw) {
-		if err := view.CheckPatterns(ctx, userInVHost, plan.patterns()); err != nil {
-			diags.AddAttributeError(path.Root("grants"), "The permissions are too long", topology.Sentence(err))
-		}
-	}
-	switch {
-	case state == nil:
-		livePermissions, err := view.Permissions(ctx)
-		_, exists := livePermissions[userInVHost]
-		r.checkCreate(plan.key(), plan.String(), plan.ID, exists, err, diags)
-		// Only warn of a missing user, because another provider may create it.
-		r.checkUser(ctx, view, userInVHost.User, diags.AddWarning)
-	case !state.User.Equal(plan.User):
-		// A missing user is an error here, because the replacement would fail after deleting the old permissions.
-		r.checkUser(ctx, view, userInVHost.User, diags.AddError)
-		r.refuseDisconnect(ctx, state.User.ValueString(), state.VHost.ValueString(),
-			"removes the "+state.String(), diags)
-	}
-}
-
-// checkUser reports a user that neither exists nor is planned.
-func (r *permissionsResource) checkUser(
-	ctx context.Context, view *rmqadmin.View, name string, report func(summary, detail string),
-) {
-	users, err := view.Users(ctx)
-	if _, exists := users[name]; err == nil && !exists && !r.Runtime.Claims.Has(userKey(name), rmqchange.Creates) {
-		report(fmt.Sprintf("User %q does not exist", name),
-			"Permissions need their user. Check the name, take it from the user's resource, or create the user first.")
-	}
-}
-
 // computePatterns sets the patterns from the grants. The state may be nil.
 func (m *permissionsModel) computePatterns(ctx context.Context, state *permissionsModel, diags *diag.Diagnostics) {
 	m.Configure, m.Write, m.Read = types.StringUnknown(), types.StringUnknown(), types.StringUnknown()
@@ -217,16 +153,6 @@ func (g grantModel) permissions(vhost types.String) ([]topology.PermissionSet, e
 	return sets, nil
 }
 
-// refuseProviderUser refuses to manage the permissions of the provider's own user. No role grants the configure
-// permission, so the provider would lock itself out.
-func (m *permissionsModel) refuseProviderUser(providerUser string) error {
-	if m.User.ValueString() != providerUser {
-		return nil
-	}
-	return fmt.Errorf("the provider logs in as user %q and needs its permissions in vhost %q to manage queues. Give the application its own user. "+
-		"If the resource is in the state, remove it with terraform state rm ADDRESS", providerUser, m.VHost.ValueString())
-}
-
 func (r *permissionsResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	defer r.Identity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var plan permissionsModel
@@ -260,7 +186,7 @@ func (r *permissionsResource) write(ctx context.Context, plan *permissionsModel,
 	if err != nil {
 		return err
 	}
-	if err := plan.refuseProviderUser(providerUser); err != nil {
+	if err := plan.lockout(providerUser).Refuse(); err != nil {
 		return err
 	}
 	defer r.Runtime.Locks.Lock(plan.key())()
@@ -299,7 +225,7 @@ func (r *permissionsResource) Delete(ctx context.Context, req resource.DeleteReq
 	}
 	admin, providerUser, err := r.clientForApply(ctx)
 	if err == nil {
-		err = state.refuseProviderUser(providerUser)
+		err = state.lockout(providerUser).Refuse()
 	}
 	if err == nil {
 		err = admin.DeletePermissions(ctx, state.userInVHost())

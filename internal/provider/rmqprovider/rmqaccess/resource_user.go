@@ -6,7 +6,6 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework-validators/int64validator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
@@ -80,72 +78,6 @@ func (*userResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *r
 	}
 }
 
-func (r *userResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	diags := &resp.Diagnostics
-	config, plan, state := tfutil.PlanModels[userModel](ctx, req, diags)
-	if diags.HasError() {
-		return
-	}
-	if plan != nil {
-		r.Runtime.Claims.KeepsAny.Store(true)
-		plan.ID = accessID(plan.Name)
-		plan.HasPassword = types.BoolValue(!config.Password.IsNull() || state != nil && state.HasPassword.ValueBool())
-		if config.Password.IsUnknown() && (state == nil || !state.HasPassword.ValueBool()) {
-			// The unknown password may turn out to be null.
-			plan.HasPassword = types.BoolUnknown()
-		}
-		diags.Append(resp.Plan.Set(ctx, plan)...)
-	}
-	if plan != nil && state != nil {
-		r.Runtime.ReplaceChanged(resp, "name", state.Name, plan.Name)
-	}
-	const lockoutSummary = "The provider would lock itself out"
-	view, providerUser := r.viewForPlan(ctx, diags)
-	switch {
-	case view == nil:
-	case plan == nil || len(resp.RequiresReplace) > 0:
-		rmqchange.AddBrokerError(diags, lockoutSummary, state.refuseSelfDelete(providerUser))
-		r.claimRemoval(state.key(), state.String(), diags)
-		if plan != nil && !diags.HasError() {
-			r.checkRename(ctx, config, state, diags)
-		}
-	case state != nil:
-		rmqchange.AddBrokerError(diags, lockoutSummary,
-			plan.refuseSelfUpdate(ctx, providerUser, plan.setsPassword(state, config.Password)))
-	case !plan.Name.IsUnknown():
-		users, err := view.Users(ctx)
-		_, exists := users[plan.Name.ValueString()]
-		r.checkCreate(plan.key(), plan.String(), plan.ID, exists, err, diags)
-	}
-}
-
-// checkRename refuses a rename that locks applications out. RabbitMQ cannot rename a user, so it is replaced.
-func (r *userResource) checkRename(ctx context.Context, config, state *userModel, diags *diag.Diagnostics) {
-	r.refuseDisconnect(ctx, state.Name.ValueString(), "", "replaces "+state.String(), diags)
-	if state.HasPassword.ValueBool() && config.Password.IsNull() {
-		diags.AddAttributeError(path.Root("password_wo"), "The renamed user would have no password",
-			fmt.Sprintf("This plan replaces %s, and the new user does not get its password. Set password_wo.", state))
-	}
-}
-
-func (m *userModel) refuseSelfDelete(providerUser string) error {
-	if m.Name.ValueString() != providerUser {
-		return nil
-	}
-	return fmt.Errorf("the provider logs in as %s and cannot delete it. Run as another administrator, or keep the user with terraform state rm ADDRESS", m)
-}
-
-func (m *userModel) refuseSelfUpdate(ctx context.Context, providerUser string, setsPassword bool) error {
-	switch {
-	case m.Name.ValueString() != providerUser:
-	case setsPassword:
-		return fmt.Errorf("the provider logs in as %s and cannot change its password. Run as another administrator, or leave password_wo out", m)
-	case tfutil.FullyKnown(m.Tags) && !(rmqadmin.User{Tags: tfutil.StringsOf(ctx, m.Tags)}).IsAdministrator():
-		return fmt.Errorf(`the provider logs in as %s, which needs the tag "administrator". Add it to tags, or run as another administrator`, m)
-	}
-	return nil
-}
-
 func (r *userResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	defer r.Identity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
 	var config, plan userModel
@@ -199,7 +131,7 @@ func (r *userResource) write(ctx context.Context, plan, state *userModel, passwo
 	if !plan.setsPassword(state, password) {
 		password = types.StringNull()
 	}
-	if err := plan.refuseSelfUpdate(ctx, providerUser, !password.IsNull()); err != nil {
+	if err := plan.update(ctx, providerUser, !password.IsNull()).Refuse(); err != nil {
 		return err
 	}
 	user.Tags = tfutil.StringsOf(ctx, plan.Tags)
@@ -229,7 +161,7 @@ func (r *userResource) Delete(ctx context.Context, req resource.DeleteRequest, r
 	}
 	admin, providerUser, err := r.clientForApply(ctx)
 	if err == nil {
-		err = state.refuseSelfDelete(providerUser)
+		err = state.deletion(providerUser).Refuse()
 	}
 	if err == nil {
 		err = admin.DeleteUser(ctx, state.Name.ValueString())

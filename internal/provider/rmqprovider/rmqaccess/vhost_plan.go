@@ -3,9 +3,9 @@ package rmqaccess
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
@@ -16,110 +16,126 @@ import (
 )
 
 func (r *vhostResource) ModifyPlan(
-	ctx context.Context,
-	req resource.ModifyPlanRequest,
-	resp *resource.ModifyPlanResponse,
+	ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse,
 ) {
-	diags := &resp.Diagnostics
-	config, plan, state := tfutil.PlanModels[vhostModel](ctx, req, diags)
-	if diags.HasError() {
+	e := r.resolve(ctx, req, resp)
+	if resp.Diagnostics.HasError() {
 		return
 	}
-	if plan != nil {
-		r.Runtime.Claims.KeepsAny.Store(true)
-		plan.ID = accessID(plan.Name)
-		if state != nil && config.DefaultQueueType.IsNull() {
-			plan.DefaultQueueType = state.DefaultQueueType
-		}
-		if state != nil && config.DeletionProtection.IsNull() {
-			plan.DeletionProtection = state.DeletionProtection
-		}
-		diags.Append(resp.Plan.Set(ctx, plan)...)
+
+	g := gatherer{Gatherer: r.Runtime.Gatherer()}
+	facts, removal := r.gather(ctx, &g, e)
+
+	r.Runtime.Report(ctx, &resp.Diagnostics, rmqchange.Verdict{
+		Gaps: g.Gaps, Findings: facts.Check(), Subject: fmt.Sprintf("vhost %q", removal.Name),
+		Open: func(_ context.Context, g *rmqchange.Gatherer) rmqplan.Findings { return remaining(g, removal).Check() },
+	})
+}
+
+func (r *vhostResource) resolve(
+	ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse,
+) edit[vhostModel] {
+	e := readEdit[vhostModel](ctx, r.Runtime, req, resp)
+	plan, state := e.plan, e.state
+	if plan == nil || resp.Diagnostics.HasError() {
+		return e
 	}
-	if plan != nil && state != nil {
-		r.Runtime.ReplaceChanged(resp, "name", state.Name, plan.Name)
+
+	plan.ID = accessID(plan.Name)
+	if state == nil {
+		return e.save(ctx, resp)
 	}
-	view, _ := r.viewForPlan(ctx, diags)
+
+	if e.config.DefaultQueueType.IsNull() {
+		plan.DefaultQueueType = state.DefaultQueueType
+	}
+	if e.config.DeletionProtection.IsNull() {
+		plan.DeletionProtection = state.DeletionProtection
+	}
+	r.Runtime.ReplaceChanged(resp, "name", state.Name, plan.Name)
+	return e.save(ctx, resp)
+}
+
+func (r *vhostResource) gather(
+	ctx context.Context, g *gatherer, e edit[vhostModel],
+) (facts rmqplan.VHostFacts, removal rmqplan.VHostRemoval) {
+	plan, state := e.plan, e.state
+	view := g.administratorView(ctx)
 	if view == nil {
-		return
+		return facts, removal
 	}
+
 	if version, err := view.Version(ctx); err == nil && plan != nil {
-		rmqchange.AddBrokerError(diags, "The broker does not support a setting", config.refuseUnsupported(version))
+		g.facts.Object = plan.String()
+		g.facts.ImportBlock = r.importBlock(plan.ID)
+		facts.Unsupported = e.config.refuseUnsupported(version)
 	}
+
 	switch {
-	case plan == nil || len(resp.RequiresReplace) > 0:
-		r.claimRemoval(rmqchange.VHostKey(state.Name.ValueString()), state.String(), diags)
-		r.checkDelete(ctx, view, state, plan != nil, diags)
+	case plan == nil || e.isReplaced:
+		g.claimRemoval(rmqchange.VHostKey(state.Name.ValueString()), state.String())
+		removal = g.readRemoval(ctx, view, state, e.isReplaced)
 	case state == nil && !plan.Name.IsUnknown():
 		vhosts, err := view.LiveVHosts(ctx)
 		_, exists := vhosts[plan.Name.ValueString()]
-		r.checkCreate(rmqchange.VHostKey(plan.Name.ValueString()), plan.String(), plan.ID, exists, err, diags)
+		g.claimCreate(rmqchange.VHostKey(plan.Name.ValueString()), exists, err)
 	case state != nil && tfutil.Differs(state.DefaultQueueType, plan.DefaultQueueType):
-		r.checkDefaultType(ctx, view, plan, state, diags)
+		facts.OldType = state.DefaultQueueType.ValueString()
+		facts.Lasting = g.lastingQueues(ctx, view, state.Name.ValueString())
 	}
+
+	facts.Access = g.facts
+	return facts, removal
 }
 
-func (m *vhostModel) refuseUnsupported(version string) error {
-	return rmqplan.RefuseVHostSettings(m.Name.ValueString(), m.DefaultQueueType.ValueString(),
-		m.DeletionProtection.ValueBool(), version)
-}
+func (g *gatherer) lastingQueues(ctx context.Context, view *rmqadmin.View, vhost string) (lasting []rmqtopology.Queue) {
+	queues, err := view.Queues(ctx, vhost)
+	g.OK(err)
 
-// checkDefaultType reports [rmqplan.CheckDefaultTypeChange].
-func (r *vhostResource) checkDefaultType(
-	ctx context.Context, view *rmqadmin.View, plan, state *vhostModel, diags *diag.Diagnostics,
-) {
-	queues, err := view.Queues(ctx, state.Name.ValueString())
-	if err != nil {
-		r.Runtime.WarnUnchecked(diags, err)
-		return
-	}
-	var lasting []rmqtopology.Queue
 	for _, q := range queues {
 		if !q.Exclusive && !q.AutoDelete {
 			lasting = append(lasting, rmqtopology.Queue{Name: q.Name, Type: q.Type})
 		}
 	}
-	rmqchange.AddFindings(diags,
-		rmqplan.CheckDefaultTypeChange(plan.String(), state.DefaultQueueType.ValueString(), lasting)...)
+	return lasting
 }
 
-// checkDelete reports the queues that would block the delete.
-func (r *vhostResource) checkDelete(
-	ctx context.Context, view *rmqadmin.View, state *vhostModel, isRename bool, diags *diag.Diagnostics,
-) {
+// readRemoval reads the queues that would block the delete.
+func (g *gatherer) readRemoval(
+	ctx context.Context, view *rmqadmin.View, state *vhostModel, isRename bool,
+) rmqplan.VHostRemoval {
 	name := state.Name.ValueString()
 	vhosts, err := view.LiveVHosts(ctx)
 	queues, listErr := view.Queues(ctx, name)
+
 	v := rmqplan.VHostRemoval{Name: name, IsRename: isRename, IsProtected: vhosts[name].Protected}
-	if err := cmp.Or(err, listErr); err != nil && !v.IsProtected {
-		r.Runtime.WarnUnchecked(diags, err)
-		return
+	if v.IsProtected || !g.OK(cmp.Or(err, listErr)) {
+		return v
 	}
-	if isRename || v.IsProtected {
-		v.Queues = queueNames(queues)
-		rmqchange.AddFindings(diags, v.Check()...)
-		return
-	}
+	v.Queues = queueNames(queues)
 
-	remaining := func(queues []rmqadmin.LiveQueue) []rmqadmin.LiveQueue {
-		return slices.DeleteFunc(slices.Clone(queues), func(q rmqadmin.LiveQueue) bool {
-			return r.Runtime.Claims.DestroysQueue(name, q.Name)
-		})
+	if !isRename && !state.DeleteNonEmpty.ValueBool() {
+		isDestroyed := func(q rmqadmin.LiveQueue) bool { return g.Claims.DestroysQueue(name, q.Name) }
+		inUse, err := view.InUse(ctx, name, slices.DeleteFunc(slices.Clone(queues), isDestroyed))
+		g.OK(err)
+		v.InUse = queueNames(inUse)
 	}
-	var queuesInUse []rmqadmin.LiveQueue
-	if !state.DeleteNonEmpty.ValueBool() {
-		queuesInUse, err = view.InUse(ctx, name, remaining(queues))
-		r.Runtime.WarnUnchecked(diags, err)
-	}
+	return v
+}
 
-	isUsed := func() bool { return len(remaining(queuesInUse)) > 0 }
-	o := rmqchange.Object{Kind: "vhost", Name: name}
-	r.Runtime.AskIfUsed(ctx, diags, o, isUsed, func(blocksDestroy bool, diags *diag.Diagnostics) {
-		v.BlocksDestroy = blocksDestroy
-		v.InUse = queueNames(remaining(queuesInUse))
-		v.Queues = queueNames(remaining(queues))
-		rmqchange.AddFindings(diags, v.Check()...)
-	})
+// remaining returns the destroy of a vhost without the queues that the resources planned so far destroy.
+func remaining(g *rmqchange.Gatherer, v rmqplan.VHostRemoval) rmqplan.VHostRemoval {
+	if !v.IsRename {
+		v.Queues = g.Claims.Surviving(v.Name, v.Queues)
+		v.InUse = g.Claims.Surviving(v.Name, v.InUse)
+		v.IsUpdatePlan = g.IsUpdatePlan()
+	}
+	return v
+}
+
+func (m *vhostModel) refuseUnsupported(version string) error {
+	return rmqplan.RefuseVHostSettings(m.Name.ValueString(), m.DefaultQueueType.ValueString(),
+		m.DeletionProtection.ValueBool(), version)
 }
 
 func queueNames(queues []rmqadmin.LiveQueue) (names []string) {

@@ -2,43 +2,11 @@ package rmqchange
 
 import (
 	"context"
-	"errors"
 
-	"github.com/hashicorp/terraform-plugin-framework/diag"
-	"github.com/hashicorp/terraform-plugin-framework/path"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
-	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
-
-// ReportMissing gathers the facts for [rmqplan.BindingEnd.Check].
-func (rt *Runtime) ReportMissing(
-	ctx context.Context, attrPath path.Path, object Object, isUpdate bool, diags *diag.Diagnostics,
-) {
-	view, err := rt.ViewForChecks()
-	if err != nil || rt.Claims.Has(object.Key(), Provides) {
-		return
-	}
-	end := rmqplan.BindingEnd{Attribute: attrPath.String(), Kind: object.Kind, VHost: object.VHost, Name: object.Name}
-	var version string
-	if object.Kind == rmqtopology.BindingToExchange {
-		var live rmqadmin.LiveExchange
-		live, err = view.Exchange(ctx, object.VHost, object.Name)
-		end.Exists, end.VHostGone = err == nil, err != nil && rt.Admin.VHostGone(ctx, object.VHost)
-		end.Transient = end.Exists && !live.Durable
-		version, _ = view.Version(ctx) // cached since the provider was configured
-	} else {
-		_, end.Exists, err = view.FindQueue(ctx, object.VHost, object.Name)
-	}
-	if err != nil && !errors.Is(err, rmqadmin.ErrNotFound) {
-		rt.WarnUnchecked(diags, err)
-		return
-	}
-	AddFindings(diags, end.Check(version, isUpdate)...)
-}
 
 // BindingID returns a binding's import id.
 func BindingID(vhost string, b rmqtopology.Binding) string {

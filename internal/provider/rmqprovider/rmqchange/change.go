@@ -3,15 +3,15 @@ package rmqchange
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
-
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // resume adds the queues that an earlier change has created or not yet deleted to c.LiveArguments, and rereads the
@@ -72,23 +72,23 @@ func allSteps(j *journal.Journal) []rmqplan.Step {
 }
 
 // discardIfImmovable lets a change delete its backlog, if it may do so and would otherwise be refused.
-func (rt *Runtime) discardIfImmovable(ctx context.Context, c *rmqplan.Change, diags *diag.Diagnostics) {
+func (g *Gatherer) discardIfImmovable(ctx context.Context, c *rmqplan.Change) rmqplan.Immovable {
 	if !c.MayDiscard {
-		return
+		return rmqplan.Immovable{}
 	}
 	for _, s := range slices.Concat(c.UpdateSteps(), c.MoveSteps(nil)) {
-		if cause := rt.whyImmovable(ctx, *c, s, diags); cause != nil {
+		if cause := g.whyImmovable(ctx, *c, s); cause != nil {
 			c.Options.Discard, c.KeepsBacklog = true, false
-			AddFindings(diags, rmqplan.BacklogDeleted(s.From, cause))
-			return
+			return rmqplan.Immovable{Queue: s.From, Cause: cause}
 		}
 	}
+	return rmqplan.Immovable{}
 }
 
 // whyImmovable returns why a step cannot keep its queue's messages, or nil. The step's own checks report failed reads.
-func (rt *Runtime) whyImmovable(ctx context.Context, c rmqplan.Change, s rmqplan.Step, diags *diag.Diagnostics) error {
-	o, view := migrationOf(ctx, rt.Admin, c.VHost, s), rt.Admin.View()
-	o.ReadOnly = !rt.Applying.Load() && rt.PlansReadOnly(ctx, c.VHost, s.From, diags)
+func (g *Gatherer) whyImmovable(ctx context.Context, c rmqplan.Change, s rmqplan.Step) error {
+	o, view := migrationOf(ctx, g.Admin, c.VHost, s), g.Admin.View()
+	o.ReadOnly = !g.Applying.Load() && g.IsReadOnly(ctx, c.VHost, s.From)
 	if err := checkStep(ctx, o, s); migration.IsRefusal(err) {
 		return err
 	}
@@ -102,4 +102,37 @@ func (rt *Runtime) whyImmovable(ctx context.Context, c rmqplan.Change, s rmqplan
 		}
 	}
 	return nil
+}
+
+// checkStep returns the reason why a step would be refused.
+func checkStep(ctx context.Context, o migration.Options, s rmqplan.Step) error {
+	live, found, err := o.Client.View().FindQueue(ctx, o.VHost, s.From)
+	if err != nil || !found {
+		return err
+	}
+	if s.Kind == rmqplan.Move && !o.ReadOnly {
+		if err := checkRenamePermissions(ctx, o.Client, o.VHost, s); err != nil {
+			return err
+		}
+	}
+	return migration.Check(ctx, o, live)
+}
+
+// checkRecordPermissions refuses a step that the provider's user could not record in the journal, the list of pending
+// changes that is stored on the broker.
+func checkRecordPermissions(ctx context.Context, client *rmqadmin.Client, vhost string, s rmqplan.Step) error {
+	if err := client.CheckPermissions(ctx, vhost, journal.RecordName(s)); err != nil {
+		return fmt.Errorf("the change needs the configure, write and read permissions on names that start with %q and "+
+			"end in %q: %w", s.From, topology.MigratingSuffix, err)
+	}
+	return nil
+}
+
+// checkRenamePermissions refuses a move or a rename that the provider's user could not record, or whose target it could
+// not use.
+func checkRenamePermissions(ctx context.Context, client *rmqadmin.Client, vhost string, s rmqplan.Step) error {
+	if err := client.CheckPermissions(ctx, vhost, s.To); err != nil {
+		return fmt.Errorf("the change needs the configure, write and read permissions on %q: %w", s.To, err)
+	}
+	return checkRecordPermissions(ctx, client, vhost, s)
 }

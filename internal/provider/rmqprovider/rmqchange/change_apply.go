@@ -42,7 +42,7 @@ func (rt *Runtime) ApplyChange(ctx context.Context, c rmqplan.Change, request Cr
 	if err := rt.deleteHalfDeclared(ctx, j, c); err != nil {
 		return err
 	}
-	rt.discardIfImmovable(ctx, &c, request.Diags)
+	rt.Write(request.Diags, rt.Gatherer().discardIfImmovable(ctx, &c).Check())
 	moves, err := rt.moveSteps(ctx, j, c)
 	if err != nil {
 		return err

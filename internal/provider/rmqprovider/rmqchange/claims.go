@@ -1,11 +1,10 @@
 package rmqchange
 
 import (
-	"fmt"
+	"cmp"
+	"slices"
 	"sync"
 	"sync/atomic"
-
-	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
@@ -45,14 +44,19 @@ type Claims struct {
 	RemovesOrRecreatesAny atomic.Bool
 	// KeepsAny is true once the plan keeps or creates an object, which rules out terraform destroy.
 	KeepsAny atomic.Bool
-	// hasRefusedLoss is true once the plan has failed because queues hold messages.
-	hasRefusedLoss atomic.Bool
+	// hasFoundMessages is true once a queue that must be empty holds messages, which fails the plan.
+	hasFoundMessages atomic.Bool
 }
 
 // DestroysQueue reports whether the plan destroys or renames a queue. A temporary object of an interrupted migration
 // counts as the queue that was being migrated.
 func (c *Claims) DestroysQueue(vhost, name string) bool {
 	return c.Has(tfutil.ObjectKey("queue", vhost, rmqplan.MigratedFrom(name)), Destroys|RenamesFrom)
+}
+
+// Surviving returns the queues that the plan neither destroys nor renames, so far.
+func (c *Claims) Surviving(vhost string, queues []string) []string {
+	return slices.DeleteFunc(slices.Clone(queues), func(name string) bool { return c.DestroysQueue(vhost, name) })
 }
 
 // managesPolicy reports whether a resource that is planned so far manages the policy. That resource reports the
@@ -75,46 +79,49 @@ func QueueObjects(vhost string, names []string) []Object {
 	return each.Map(names, func(name string) Object { return QueueObject(vhost, name) })
 }
 
-// Claim records the plan's actions on a resource's objects. It refuses two resources with the same object. Terraform
-// does not order them, so the second would fail, or delete the object that the first has just created. A resource with
-// adopt_existing may take over an existing object.
-func (rt *Runtime) Claim(before, after []Object, adopts bool, diags *diag.Diagnostics) (ok bool) {
+// Claim records the plan's actions on a resource's objects. It returns the first that another resource has too. A
+// resource with adopt_existing may take over an existing object.
+func (rt *Runtime) Claim(before, after []Object, adopts bool) (conflict rmqplan.Conflict) {
 	if rt.Applying.Load() {
-		return true
+		return conflict
 	}
 	if len(after) > 0 {
 		rt.Claims.KeepsAny.Store(true)
 	}
-	errorsBefore := diags.ErrorsCount()
-	oldObjects := map[Object]bool{}
-	for _, o := range before {
-		oldObjects[o] = true
+
+	add := func(o Object, claim, conflicting Claim) {
+		if rt.Claims.Add(o.Key(), claim)&conflicting != 0 {
+			conflict = cmp.Or(conflict, rmqplan.Conflict(o))
+		}
 	}
+
 	for _, o := range after {
 		switch {
-		case oldObjects[o]:
-			delete(oldObjects, o)
-			o.refuseConflict(rt.Claims.Add(o.Key(), Keeps), Creates|Destroys, diags)
+		case slices.Contains(before, o):
+			add(o, Keeps, Creates|Destroys)
 		case adopts && len(before) > 0 && o.renameConflict() != 0:
-			o.refuseConflict(rt.Claims.Add(o.Key(), ensures|takesOver), Destroys|RenamesFrom, diags)
+			add(o, ensures|takesOver, Destroys|RenamesFrom)
 		case adopts:
-			rt.Claims.Add(o.Key(), ensures)
+			add(o, ensures, 0)
 		default:
-			o.refuseConflict(rt.Claims.Add(o.Key(), Creates), Creates|Keeps|Destroys|o.renameConflict(), diags)
+			add(o, Creates, Creates|Keeps|Destroys|o.renameConflict())
 		}
 	}
-	for o := range oldObjects {
-		if len(after) > 0 {
+
+	for _, o := range before {
+		switch {
+		case slices.Contains(after, o):
+		case len(after) == 0:
+			add(o, Destroys, Creates|Keeps|takesOver)
+		case o.renameConflict() != 0:
 			rt.Claims.RemovesOrRecreatesAny.Store(true)
-			earlierClaims := rt.Claims.Add(o.Key(), RenamesFrom)
-			if o.renameConflict() != 0 {
-				o.refuseConflict(earlierClaims, Creates|takesOver, diags)
-			}
-		} else {
-			o.refuseConflict(rt.Claims.Add(o.Key(), Destroys), Creates|Keeps|takesOver, diags)
+			add(o, RenamesFrom, Creates|takesOver)
+		default:
+			rt.Claims.RemovesOrRecreatesAny.Store(true)
+			add(o, RenamesFrom, 0)
 		}
 	}
-	return diags.ErrorsCount() == errorsBefore
+	return conflict
 }
 
 // renameConflict returns RenamesFrom for a queue or exchange, and 0 for other objects. The old queue or exchange of a
@@ -126,18 +133,8 @@ func (o Object) renameConflict() Claim {
 	return 0
 }
 
-// refuseConflict adds an error if the object's earlier claims include a conflicting claim.
-func (o Object) refuseConflict(earlierClaims, conflictingClaims Claim, diags *diag.Diagnostics) {
-	if earlierClaims&conflictingClaims == 0 {
-		return
-	}
-	diags.AddError(fmt.Sprintf("Two resources have %q", o.Name),
-		fmt.Sprintf("Two resources in this plan manage %s %q in vhost %q, so one would undo the other. %s Otherwise "+
-			"rename one of them, or free the name in an earlier apply.", o.Kind, o.Name, o.VHost, tfutil.AddressChangeAdvice))
-}
-
-// PlanUnbinds notes the bindings that a plan removes.
-func (rt *Runtime) PlanUnbinds(vhost string, bindings []rmqtopology.Binding, claim Claim) {
+// planUnbinds notes the bindings that a plan removes.
+func (rt *Runtime) planUnbinds(vhost string, bindings []rmqtopology.Binding, claim Claim) {
 	rt.RoutingOf(vhost).Remove(bindings)
 	for _, b := range bindings {
 		rt.Claims.RemovesOrRecreatesAny.Store(true)
@@ -145,31 +142,30 @@ func (rt *Runtime) PlanUnbinds(vhost string, bindings []rmqtopology.Binding, cla
 	}
 }
 
-// ClaimTarget records a topic's dead-letter queue, and refuses it if the same plan destroys it.
-func (rt *Runtime) ClaimTarget(vhost, topic, queue string, diags *diag.Diagnostics) {
-	o := QueueObject(vhost, queue)
-	if queue == "" || rt.Applying.Load() {
-		return
+// topicThatNeeds returns a topic of the plan whose dead-letter queue the plan destroys, if that is this queue.
+func (rt *Runtime) topicThatNeeds(queue Object) rmqplan.NeededQueue {
+	value, _ := rt.Claims.topicsByTarget.Load(queue.Key())
+	topic, isTarget := value.(string)
+
+	isGone := rt.Claims.Has(queue.Key(), Destroys) && !rt.Claims.Has(queue.Key(), Creates)
+	if !isTarget || !isGone {
+		return rmqplan.NeededQueue{}
 	}
-	rt.Claims.topicsByTarget.Store(o.Key(), topic)
-	if rt.Claims.Has(o.Key(), Destroys) && !rt.Claims.Has(o.Key(), Creates) {
-		o.refuseTarget(topic, diags)
-	}
+	return rmqplan.NeededQueue{VHost: queue.VHost, Queue: queue.Name, Topic: topic}
 }
 
-// RefuseClaimedTarget refuses to destroy a dead-letter queue that a topic of the same plan names.
-func (rt *Runtime) RefuseClaimedTarget(vhost, queue string, diags *diag.Diagnostics) {
-	o := QueueObject(vhost, queue)
-	value, _ := rt.Claims.topicsByTarget.Load(o.Key())
-	if topic, isTarget := value.(string); isTarget && !rt.Claims.Has(o.Key(), Creates) {
-		o.refuseTarget(topic, diags)
+// ClaimBindingsTo returns b's destination if its bindings have two owners. A topic with exclusive_bindings claims
+// [Keeps] on them, and a binding resource [tfutil.Uses].
+func (rt *Runtime) ClaimBindingsTo(vhost string, b rmqtopology.Binding, claim Claim) (sharedDestination string) {
+	if vhost == "" || b.Destination == "" || len(b.Arguments) > 0 {
+		return ""
 	}
-}
 
-func (o Object) refuseTarget(topic string, diags *diag.Diagnostics) {
-	diags.AddError(fmt.Sprintf("Topic %q needs queue %q", topic, o.Name),
-		fmt.Sprintf("This plan destroys queue %q in vhost %q, which is the dead-letter queue of topic %q. Keep its "+
-			"resource, or give the topic another dead_letter_queue.", o.Name, o.VHost, topic))
+	claim |= rt.Claims.Add(tfutil.ObjectKey("bindings to "+b.DestinationType, vhost, b.Destination), claim)
+	if claim != Keeps|tfutil.Uses {
+		return ""
+	}
+	return b.Destination
 }
 
 // VHostKey identifies a vhost in claims and locks.

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/hashicorp/terraform-plugin-framework/diag"
-
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/journal"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/migration"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
@@ -26,25 +24,25 @@ func suspectExchanges(c rmqplan.Change) []rmqtopology.Exchange {
 	})
 }
 
-// planExchangeRepairs announces or refuses the recreation of a resource's drifted exchanges.
-func (rt *Runtime) planExchangeRepairs(ctx context.Context, c rmqplan.Change, diags *diag.Diagnostics) {
+// exchangeRepairs reads whether a resource's drifted exchanges can be recreated.
+func (g *Gatherer) exchangeRepairs(ctx context.Context, c rmqplan.Change) (repairs []rmqplan.ExchangeRepair) {
 	for _, e := range suspectExchanges(c) {
-		live, err := wrongExchange(ctx, rt.Admin.View(), c.VHost, e)
-		if live == "" {
-			rt.WarnUnchecked(diags, err)
+		live, err := wrongExchange(ctx, g.Admin.View(), c.VHost, e)
+		if !g.OK(err) || live == "" {
 			continue
 		}
 
-		o := migration.Options{Client: rt.Admin, VHost: c.VHost, Queue: c.After.Queues[0]}
-		o.ReadOnly = rt.PlansReadOnly(ctx, c.VHost, o.Queue.Name, diags)
+		o := migration.Options{Client: g.Admin, VHost: c.VHost, Queue: c.After.Queues[0]}
+		o.ReadOnly = g.IsReadOnly(ctx, c.VHost, o.Queue.Name)
 		obstacle := migration.CheckExchangeGap(ctx, o, e)
 		if !migration.IsRefusal(obstacle) {
-			rt.WarnUnchecked(diags, obstacle)
+			g.OK(obstacle)
 			obstacle = nil
 		}
 
-		rt.Report(diags, rmqplan.CheckExchangeRepair(c.VHost, e, live, obstacle))
+		repairs = append(repairs, rmqplan.ExchangeRepair{Exchange: e, Live: live, Obstacle: obstacle})
 	}
+	return repairs
 }
 
 // RepairExchanges recreates a resource's drifted exchanges, unless another resource that shares them has done so. It

@@ -24,8 +24,8 @@ func (rt *Runtime) NoteGuarded(queues []Object) {
 // IsGuarded reports whether a queue is guarded, as far as the state is refreshed.
 func (rt *Runtime) IsGuarded(queue Object) bool { return rt.IsInState(guardKey(queue)) }
 
-// PlanGuardedDelete records that the plan deletes these guarded queues.
-func (rt *Runtime) PlanGuardedDelete(queues []Object) {
+// planGuardedDelete records that the plan deletes these guarded queues.
+func (rt *Runtime) planGuardedDelete(queues []Object) {
 	for _, queue := range queues {
 		rt.guardedDeletes.Store(queue.Key(), queue)
 	}
@@ -35,7 +35,7 @@ func (rt *Runtime) PlanGuardedDelete(queues []Object) {
 func (rt *Runtime) GuardedDeletes(keys ...string) (queues []Object) {
 	for _, key := range keys {
 		if queue, found := rt.guardedDeletes.Load(key); found {
-			queues = append(queues, queue.(Object)) //nolint:forcetypeassert // PlanGuardedDelete stores no other type
+			queues = append(queues, queue.(Object)) //nolint:forcetypeassert // planGuardedDelete stores no other type
 		}
 	}
 	return queues

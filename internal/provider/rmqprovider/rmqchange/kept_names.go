@@ -71,21 +71,3 @@ func (rt *Runtime) hasArrivals(ctx context.Context, vhost string, s rmqplan.Step
 	depths, err := rt.Admin.ExactDepths(ctx, vhost, []string{s.From})
 	return err == nil && depths[0].Ready > 0, err
 }
-
-// CheckReplacedName returns a [*rmqplan.UsedNameError] if clients may publish to a replaced work queue by its name.
-func (rt *Runtime) CheckReplacedName(ctx context.Context, queue Object) error {
-	client, err := rt.ClientForChecks()
-	if err != nil {
-		return nil //nolint:nilerr // the plan's other checks report that
-	}
-
-	// The plan's other checks report a failed read too.
-	byName, _ := client.PublishedByName(ctx, queue.VHost)
-	if byName.Lately == 0 {
-		return nil
-	}
-	if toQueue, _ := client.PublishedTo(ctx, queue.VHost, queue.Name); toQueue.Lately == 0 {
-		return nil
-	}
-	return withOverrideHint(&rmqplan.UsedNameError{VHost: queue.VHost, Queue: queue.Name, Count: byName.Lately})
-}

@@ -34,20 +34,6 @@ func awaitMembers(ctx context.Context, client *rmqadmin.Client, vhost string, st
 	return nil
 }
 
-// refuseAwayMember fails the plan if await reports that a queue's member is away. It reports whether it did.
-func (rt *Runtime) refuseAwayMember(diags *diag.Diagnostics, await func(*rmqadmin.Client) error) bool {
-	client, err := rt.ClientForChecks()
-	if err != nil {
-		return false
-	}
-	if err = await(client); rmqadmin.IsMemberAway(err) {
-		AddFindings(diags, rmqplan.MemberAway(err))
-		return true
-	}
-	rt.WarnUnchecked(diags, err)
-	return false
-}
-
 // runMigration runs a migration. The parameter options has the settings of the queue's resource.
 func (rt *Runtime) runMigration(
 	ctx context.Context, o migration.Options, options rmqplan.Options,

@@ -266,7 +266,7 @@ func (f *finisher) finishQueues(ctx context.Context) error {
 			warnOfPending(f.vhost, s, journal.AwayReason(wait.AwayNode), f.diags)
 		}
 		if wait.KeepsName {
-			AddFindings(f.diags, s.KeptName(f.vhost))
+			f.rt.Write(f.diags, rmqplan.Findings{s.KeptName(f.vhost)})
 		}
 		view = f.rt.Admin.FreshView()
 	}

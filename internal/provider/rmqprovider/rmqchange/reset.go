@@ -56,25 +56,8 @@ func (rt *Runtime) CheckReset(ctx context.Context, w PolicyWrite, diags *diag.Di
 	if found.Refuses() {
 		return errors.New(found.Title + ". " + found.String())
 	}
-	AddFindings(diags, found)
+	rt.Write(diags, rmqplan.Findings{found})
 	return nil
-}
-
-// WarnOfFullQueues warns if a planned write gives a queue a length limit that its backlog has reached. It ignores
-// errors, which the plan's other checks report.
-func (rt *Runtime) WarnOfFullQueues(ctx context.Context, w PolicyWrite, diags *diag.Diagnostics) {
-	view, err := rt.ViewForChecks()
-	if err != nil || w.New == nil || w.New.Definition[rmqtopology.PolicyKey(rmqtopology.ArgMaxLength)] == nil {
-		return
-	}
-	policies, _ := view.Policies(ctx, w.VHost)
-	tightenings, _ := rt.tightenings(ctx, w, policies)
-	for _, t := range tightenings {
-		depths, _ := view.NonEmptyQueues(ctx, w.VHost, []string{t.Queue})
-		for _, d := range depths {
-			AddFindings(diags, rmqplan.CheckFull(w.VHost, t, d.String(), d.Total-d.Unacknowledged)...)
-		}
-	}
 }
 
 // tightenings returns the queues whose limits a write lowers.

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/hashicorp/terraform-plugin-framework/diag"
-
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -29,7 +27,7 @@ type Routing struct {
 	// Policies are the planned changes of policy resources.
 	Policies    []impact.Change
 	queueDemand rmqplan.QueueDemand
-	checks      []*queueCheck
+	checks      []*openCheck
 }
 
 // builtInExchanges exist in every vhost, including a vhost that this run creates.
@@ -73,7 +71,7 @@ func (rt *Runtime) exchangeType(ctx context.Context, vhost, name string) string 
 	if planned != "" || err != nil {
 		return planned
 	}
-	live, _ := view.Exchange(ctx, vhost, name) // ReportMissing reports an error
+	live, _ := view.Exchange(ctx, vhost, name) // BindingEnd notes an error
 	return live.Type
 }
 
@@ -102,10 +100,8 @@ func (r *Routing) Remove(bindings []rmqtopology.Binding) {
 	}
 }
 
-// FollowRoutes calls follow with the routes of a vhost. If the broker cannot be read, it warns instead.
-func (rt *Runtime) FollowRoutes(
-	ctx context.Context, vhost string, diags *diag.Diagnostics, follow func(*routes.Map, routes.SettingsOf),
-) {
+// FollowRoutes calls follow with the routes of a vhost, unless the broker cannot be read.
+func (rt *Runtime) FollowRoutes(ctx context.Context, vhost string, follow func(*routes.Map, routes.SettingsOf)) error {
 	view, err := rt.ViewForChecks()
 	r := rt.RoutingOf(vhost)
 	r.mu.Lock()
@@ -119,8 +115,7 @@ func (rt *Runtime) FollowRoutes(
 		}
 	}
 	if err != nil {
-		rt.WarnUnchecked(diags, err)
-		return
+		return err
 	}
 	for ; r.indexedCount < len(r.plannedObjects); r.indexedCount++ {
 		r.index.Add(r.plannedObjects[r.indexedCount])
@@ -138,6 +133,17 @@ func (rt *Runtime) FollowRoutes(
 		}
 		return r.index.Settings(q, live.Policy)
 	})
+	return nil
+}
+
+// Routes reads the routes of a vhost.
+func (g *Gatherer) Routes(ctx context.Context, vhost string) rmqplan.Routes {
+	if !g.OK(g.FollowRoutes(ctx, vhost, func(*routes.Map, routes.SettingsOf) {})) {
+		return nil
+	}
+
+	// The view has cached the routes, so no further read can fail.
+	return func(follow func(*routes.Map, routes.SettingsOf)) { _ = g.FollowRoutes(ctx, vhost, follow) }
 }
 
 // PlanPolicy records a planned change of a policy.

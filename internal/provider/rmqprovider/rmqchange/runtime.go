@@ -36,8 +36,8 @@ type Runtime struct {
 	routing cache[*Routing]
 	// snapshots has each vhost as imports with convention = "custom" read it.
 	snapshots cache[*adopt.VHost]
-	// TrialCache has RabbitMQ's reason for refusing the object of each trial, or "".
-	TrialCache cache[string]
+	// trials has RabbitMQ's reason for refusing the object of each trial, or "".
+	trials cache[string]
 }
 
 // NewRuntime returns the runtime of a provider that is not configured yet.
@@ -68,6 +68,8 @@ func (rt *Runtime) ViewForChecks() (*rmqadmin.View, error) {
 }
 
 // IsUpdatePlan reports whether the plan is certainly not that of terraform destroy, which refreshes and keeps nothing.
+// Other plans look the same at first: Terraform may plan a removed resource before it refreshes any, and -refresh=false
+// refreshes none.
 func (rt *Runtime) IsUpdatePlan() bool { return rt.Refreshed.Load() || rt.Claims.KeepsAny.Load() }
 
 // ClientForWrite returns the management API client for a write, and marks the run as an apply.

@@ -35,8 +35,7 @@ func NewRuntime(defaults *tfutil.Run) *Runtime {
 }
 
 // PlannedVHost returns the vhost for the plan of a resource that belongs to no topic. state is null for a new resource.
-func (rt *Runtime) PlannedVHost(config, state types.String, diags *diag.Diagnostics) types.String {
-	rt.RefuseUnconfigured(diags)
+func (rt *Runtime) PlannedVHost(config, state types.String) types.String {
 	if state.IsNull() {
 		state = types.StringUnknown()
 	}
