@@ -31,9 +31,8 @@ func TestTroubleshootingHasEveryMessage(t *testing.T) {
 		}
 		files = append(files, sources...)
 	}
-	summary := regexp.MustCompile(`\b(?:[aA]dd(?:Attribute|Broker)?(?:Warning|Error)|newRefusal|newWarning)` +
+	summary := regexp.MustCompile(`\b(?:[aA]dd(?:Attribute|Broker)?(?:Warning|Error)|newRefusal|newWarning|refuseError)` +
 		`\((?:path\.\S+ |diags, |&resp\.Diagnostics, )?(?:fmt\.Sprintf\()?"([^"]+)"`)
-	qualifiers := regexp.MustCompile(`(\w)%s$`)
 	found := 0
 	for _, name := range files {
 		if strings.HasSuffix(name, "_test.go") {
@@ -50,8 +49,6 @@ func TestTroubleshootingHasEveryMessage(t *testing.T) {
 			}
 			found++
 			// %s is a name, or a broker's own word.
-			// A last %s that follows no space adds qualifiers.
-			text = qualifiers.ReplaceAllString(text, "$1")
 			pattern := strings.ReplaceAll(regexp.QuoteMeta("`"+text+"`"), "%s", `(\.\.\.|\w+)`)
 			if !regexp.MustCompile(pattern).Match(guide) {
 				t.Errorf("%s: `%s` is not in the guide", name, text)

@@ -89,7 +89,7 @@ func TitleOf(object string, differences []Difference) string {
 	for _, d := range differences {
 		switch {
 		case d.Live == "":
-			parts = append(parts, "no "+d.Key)
+			parts = append(parts, d.Key+" not set")
 		case len(d.Live) > maxTitleValue:
 			parts = append(parts, fmt.Sprintf("%s of %q", d.Key, object))
 		default:

@@ -159,6 +159,12 @@ func Sentences(texts ...string) string {
 	return strings.Join(slices.DeleteFunc(slices.Clone(texts), isEmpty), " ")
 }
 
+// Title joins sentences that have no final period, for a [Finding.Title]. It leaves out those that are empty.
+func Title(sentences ...string) string {
+	isEmpty := func(text string) bool { return text == "" }
+	return strings.Join(slices.DeleteFunc(slices.Clone(sentences), isEmpty), ". ")
+}
+
 // ID is the name that acknowledges this finding and no other: "RULE:KEY:SETTING", without the parts that it lacks.
 func (f Finding) ID() string {
 	names := f.names()

@@ -74,12 +74,12 @@ func (b Brokers) RedeployFor(c Rollout) Redeploy {
 
 	oldView, newView := b.consumerView(c.Before), b.consumerView(c.After)
 	if !slices.Equal(oldView.writeTargets(), newView.writeTargets()) && len(newView.targets()) > 0 {
-		r.Title += ", with other permissions"
+		r.Title = Title(r.Title, "They need other permissions")
 		r.Steps = append(r.Steps, "Check the consumers' write permissions before you redeploy, with `redeliver permissions`.")
 	}
 
 	if steps := b.upgradeSteps(c); len(steps) > 0 {
-		r.Title += ", and upgraded first if they are read-only"
+		r.Title = Title(r.Title, "Read-only consumers must be upgraded first")
 		r.Steps = append(r.Steps, steps...)
 		r.NeedsUpgrade = true
 	}
@@ -147,13 +147,13 @@ func (b Brokers) orderFor(c Rollout) Redeploy {
 	problemsBefore := newView.problemsOn(oldBroker).without(present).without(lasting)
 
 	var r Redeploy
-	var qualifiers string
+	var notes []string
 	for _, p := range oldView.problemsOn(newBroker).without(problemsAfter).without(lasting) {
-		qualifiers += ", and already " + p.kind
+		notes = append(notes, "They already "+p.kind)
 		r.Effects = append(r.Effects, "Consumers with the old manifest already "+p.text+".")
 	}
 	if len(newBroker.retired) > 0 {
-		qualifiers += ", and use an old queue until then"
+		notes = append(notes, "Until then, they use an old queue")
 		r.Effects = append(r.Effects, "Consumers with the old manifest can still send failed messages to the old queue.",
 			"If the plan deletes that queue, those messages stay in the topic until the redeploy.")
 	}
@@ -165,13 +165,13 @@ func (b Brokers) orderFor(c Rollout) Redeploy {
 	needsOnlyHolds := len(withoutHolds.problemsOn(newBroker).without(present).without(lasting)) == 0
 	if len(problemsAfter) > 0 && len(problemsBefore) > 0 && needsOnlyHolds {
 		problemsAfter = nil
-		qualifiers += ", and keep retries in memory until then"
+		notes = append(notes, "Until then, they keep retries in memory")
 		r.Effects = append(r.Effects,
 			"After the apply, consumers with the old manifest keep a retry in memory if its hold queue is gone.")
 	}
 
 	for _, p := range problemsAfter {
-		qualifiers += ", or they " + p.kind
+		notes = append(notes, "With the old manifest, they "+p.kind)
 		r.Effects = append(r.Effects, "After the apply, consumers with the old manifest "+p.text+".")
 	}
 	for _, p := range problemsBefore {
@@ -185,7 +185,7 @@ func (b Brokers) orderFor(c Rollout) Redeploy {
 
 	switch {
 	case len(problemsAfter) > 0 && len(problemsBefore) > 0:
-		r.Order, r.Title = RedeployStopFirst, "Consumers must be redeployed with a stop"
+		r.Order, r.Title = RedeployStopFirst, "Consumers must be stopped for the apply"
 		r.Steps = []string{
 			"Stop the consumers, apply, then start them with the new manifest.",
 			"To avoid the stop, split the change. First add, then redeploy, then remove.",
@@ -199,11 +199,12 @@ func (b Brokers) orderFor(c Rollout) Redeploy {
 		r.Steps = []string{"Apply first, then redeploy the consumers with the new manifest."}
 	}
 
-	r.Title += qualifiers
+	r.Title = Title(r.Title, Title(notes...))
 	return r
 }
 
-// PauseLimits ends the title of a pause with the settings that [Brokers.PauseEffects] warns of. It may be "".
+// PauseLimits is a sentence for the title of a pause, with the settings that [Brokers.PauseEffects] warns of. It may be
+// "".
 func (b Brokers) PauseLimits(m Manifest) string {
 	v := b.consumerView(m)
 	limits := slices.Clone(v.Bounds)
@@ -217,7 +218,7 @@ func (b Brokers) PauseLimits(m Manifest) string {
 	if len(limits) == 0 {
 		return ""
 	}
-	return ", and has " + strings.Join(limits, ", ")
+	return "It has " + strings.Join(limits, ", ")
 }
 
 // PauseEffects gives the effects of a paused manifest, in sentences.

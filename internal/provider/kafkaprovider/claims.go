@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/findings"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
@@ -72,7 +71,7 @@ func (rt *runtime) claimOwnership(topic string, claim tfutil.Claim, diags *diag.
 	if earlierClaims != 0 && (earlierClaims|claim)&tfutil.Creates != 0 {
 		diags.AddError(fmt.Sprintf("Two resources have topic %q", topic), "Each Kafka topic belongs to one resource, also "+
 			`while it is retired, and Kafka treats "." and "_" in names as equal. Rename one of them. For another reader `+
-			"of a topic, set existing = true and a consumer_group. "+findings.AddressChangeAdvice)
+			"of a topic, set existing = true and a consumer_group. "+tfutil.AddressChangeAdvice)
 	}
 	rt.ClaimAddress(topic, claim, diags)
 }

@@ -98,6 +98,8 @@ func Warn(summary string, lines []string, diags *diag.Diagnostics) {
 // Drift collects the changes that were made to a queue outside Terraform.
 type Drift struct {
 	titles, lines []string
+	// loss is a sentence for the title, or "".
+	loss string
 }
 
 // Add adds a difference of one of the queue's objects. The parameter object starts a sentence.
@@ -108,12 +110,11 @@ func (d *Drift) Add(object string, difference topology.Difference) {
 
 // AddMissing adds a missing object.
 func (d *Drift) AddMissing(kind, name string, absence topology.Finding) {
-	title := "no " + strings.ToLower(kind)
 	if absence.Loss != "" {
-		title += ", and loses messages"
+		d.loss = "It loses messages"
 	}
 
-	d.titles = append(d.titles, title)
+	d.titles = append(d.titles, strings.ToLower(kind)+" missing")
 	d.lines = append(d.lines, fmt.Sprintf("  %s %q is missing. %s", kind, name, absence.Effect))
 }
 
@@ -123,12 +124,13 @@ func (d *Drift) Warn(role topology.Role, queue string, willRepair bool, diags *d
 		return
 	}
 
-	title := fmt.Sprintf("A %s differs from the configuration, with %s", role.Text(), strings.Join(d.titles, ", "))
+	title := fmt.Sprintf("A %s differs from the configuration (%s)", role.Text(), strings.Join(d.titles, ", "))
+	title = topology.Title(title, d.loss)
 	detail := fmt.Sprintf("Queue %q differs from the configuration", queue)
 	if willRepair {
 		detail += ", and apply will repair it"
 	} else {
-		title += ", which the plan leaves"
+		title = topology.Title(title, "The plan does not repair it")
 	}
 	diags.AddWarning(title, detail+".\n"+strings.Join(d.lines, "\n"))
 }

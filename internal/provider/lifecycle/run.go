@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/findings"
 )
 
 // Setting describes a string attribute of the provider's connection settings.
@@ -142,6 +141,6 @@ func (r *Run) ClaimAddress(key string, claim tfutil.Claim, diags *diag.Diagnosti
 	}[claim]
 	if r.Claims.Add("address of "+key, claim)&conflicts != 0 {
 		diags.AddError(fmt.Sprintf("Two resources have %q", key), "One resource of this plan gives it up, and another "+
-			"one needs it. "+findings.AddressChangeAdvice+" Otherwise free the name in an earlier apply.")
+			"one needs it. "+tfutil.AddressChangeAdvice+" Otherwise free the name in an earlier apply.")
 	}
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/findings"
 )
 
 // Clients name a stream in every command, so they use the old stream until they are redeployed. A resource that moves
@@ -136,7 +135,7 @@ func (rt *runtime) claimRetired(c change, diags *diag.Diagnostics) {
 		if rt.Claims.Add("retired "+ownedKey(q), action)&conflict != 0 {
 			diags.AddError(fmt.Sprintf("%s is retired by one resource and managed by another", describeQueue(q)),
 				"Choose another name, or delete the retired queue first. To hand it over with its messages, "+
-					"remove the resource that has retired it from the state, and import both. "+findings.AddressChangeAdvice)
+					"remove the resource that has retired it from the state, and import both. "+tfutil.AddressChangeAdvice)
 		}
 	}
 	for _, q := range slices.Concat(c.queuesToRetire, c.queuesToDelete) {

@@ -284,3 +284,14 @@ func TestRenameThatKeepsANameMovesWaitingRetries(t *testing.T) {
 	retry, _ := rmqtest.Get(t, b.broker, b.vhost, "sales")
 	mustEqual(t, "the message in the new queue", retry.MessageId, "fails")
 }
+
+func TestARefusedEditHasOnlyItsRefusal(t *testing.T) {
+	b := setup(t)
+	c := b.withSilentJob(boundOrders(""))
+
+	c.Configure(b.provider + boundOrders("delivery_limit = 70"))
+	out := c.PlanFails()
+
+	tftest.Expect(t, out, `Error: Queue "orders" cannot be migrated`)
+	tftest.ExpectNot(t, out, "Warning:", "ignore_arguments")
+}

@@ -15,7 +15,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/findings"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
 )
@@ -156,7 +155,6 @@ func (e *resolution) finish(ctx context.Context) rmqplan.Edit {
 	e.DeleteNonEmpty = m.DeleteNonEmpty.ValueBool()
 	e.Acknowledged = model.changes().acknowledged(ctx)
 	e.ImportBlock = tfutil.ImportBlock(e.TypeName, m.ID.ValueString())
-	e.ExistsAdvice = tfutil.ExistsCause + "\n" + findings.AddressChangeAdvice
 
 	e.resolveRemoval(ctx)
 	if e.plan == nil {

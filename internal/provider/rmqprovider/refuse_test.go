@@ -51,7 +51,6 @@ resource "redeliver_rabbitmq_binding" "orders" {
 		"a topic gets another name": {
 			full: "orders", changed: strings.ReplaceAll(fmt.Sprintf(topic, `name = "orders-dlq"`, "purchases"), `topic = "orders"`, `topic = "purchases"`),
 			texts: []string{
-				`Queue "orders" moves to "purchases"`, "including those of other configurations",
 				`Error: Queue "orders" holds messages`, "holds 1 message (1 ready", "renames it", "delete_non_empty = true",
 			},
 		},

@@ -177,7 +177,7 @@ func TestExclusiveQueueIsRepairedOnceItsClientIsGone(t *testing.T) {
 	testkit.Must(t, err)
 
 	out := c.PlanFails()
-	tftest.Expect(t, out, "A work queue differs from its configuration", "is exclusive")
+	tftest.Expect(t, out, "was changed outside Terraform", "is exclusive")
 	tftest.ExpectNot(t, out, "messages are moved")
 
 	testkit.Must(t, conn.Close())

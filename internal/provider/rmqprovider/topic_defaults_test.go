@@ -123,7 +123,7 @@ func TestDeadLetterViaFollowsTheConfiguration(t *testing.T) {
 		c.expectVia(want)
 
 		c.Edit(attribute, "# more")
-		tftest.Expect(t, c.Apply(), "with other permissions", "0 added, 1 changed, 0 destroyed")
+		tftest.Expect(t, c.Apply(), "They need other permissions", "0 added, 1 changed, 0 destroyed")
 		if got := c.ordersManifest(); got != manifest {
 			t.Errorf("after the removal of %s, the manifest is\n%s\nwant\n%s", attribute, got, manifest)
 		}

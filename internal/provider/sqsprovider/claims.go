@@ -6,7 +6,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/findings"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/sqstopology"
 )
 
@@ -33,7 +32,7 @@ func (rt *runtime) claim(arn string, claim tfutil.Claim, diags *diag.Diagnostics
 	_, name, _ := sqstopology.ParseARN(arn)
 	diags.AddError(fmt.Sprintf("Two resources have %q", name),
 		fmt.Sprintf("Two resources in this plan manage or have retired queue %s, so apply would fail for one or delete "+
-			"the queue that the other needs. %s Otherwise give one of them another name.", arn, findings.AddressChangeAdvice))
+			"the queue that the other needs. %s Otherwise give one of them another name.", arn, tfutil.AddressChangeAdvice))
 }
 
 // claim records the resource's claim on its planned queue.

@@ -153,10 +153,10 @@ func (p *resourcePlan) explainDrift(ctx context.Context, planned, lastApplied sq
 	}
 
 	name := p.state.queueName()
-	title := "A queue differs from the configuration, with " + topology.TitleOf(name, drifted)
+	title := fmt.Sprintf("A queue differs from the configuration (%s)", topology.TitleOf(name, drifted))
 	outcome := "apply will change them"
 	if p.resp.Diagnostics.HasError() {
-		title += ", which the plan leaves"
+		title = topology.Title(title, "The plan does not repair it")
 		outcome = "this plan cannot change them"
 	}
 

@@ -14,6 +14,13 @@ const ExistsCause = "An operator, an application or an interrupted apply may hav
 	"If another configuration manages it, run terraform state rm there for the topic and its queues. " +
 	"Deleting them from that configuration instead would destroy them."
 
+// AddressChangeAdvice tells the user what to do if a queue moves from one resource address to another. Terraform cannot
+// move an instance to an index that is already in the state, so moved blocks alone cannot repair a resource with count
+// whose indexes have shifted.
+const AddressChangeAdvice = "If only the address changed, such as a for_each key, add a moved block. " +
+	"If the items of a list have shifted, change count to for_each, " +
+	"and add a moved block from each old index to its key."
+
 // HandoverAdvice tells a user whose plan deletes a live queue how to give it up and keep it. A removed block cannot
 // name
 // one instance of a resource.

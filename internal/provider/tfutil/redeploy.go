@@ -60,7 +60,7 @@ func Redeploy(
 
 	if after.Paused && !before.Paused {
 		effects := brokers.PauseEffects(liveAfter)
-		warn("A topic will be paused"+brokers.PauseLimits(liveAfter), strings.Join(effects, "\n"))
+		warn(topology.Title("A topic will be paused", brokers.PauseLimits(liveAfter)), strings.Join(effects, "\n"))
 	}
 
 	before.Paused = after.Paused

@@ -151,7 +151,7 @@ func TestRedeployWhenParkingBegins(t *testing.T) {
 	parks := manifest(topology.InPlace, "")
 
 	got := All.Redeploy(rejects, parks)
-	if !strings.Contains(got.Title, "read-only") || !strings.Contains(got.Advice(), `or set park = "reject"`) {
+	if !strings.Contains(got.Title, "Read-only") || !strings.Contains(got.Advice(), `or set park = "reject"`) {
 		t.Errorf("got %+v", got)
 	}
 
@@ -159,7 +159,7 @@ func TestRedeployWhenParkingBegins(t *testing.T) {
 		"parking ends":           {parks, rejects},
 		"consumers write anyway": {manifest(topology.Hybrid, topology.ParkReject), manifest(topology.Hybrid, "")},
 	} {
-		if got := All.Redeploy(change[0], change[1]); strings.Contains(got.Title+got.Advice(), "read-only") {
+		if got := All.Redeploy(change[0], change[1]); strings.Contains(strings.ToLower(got.Title+got.Advice()), "read-only") {
 			t.Errorf("%s: got %+v", name, got)
 		}
 	}

@@ -61,22 +61,22 @@ type Backlog struct {
 	HasNewLimit bool
 }
 
-// Effect says what happens to the messages. The title ends that of a diagnostic, and is "" in the usual case.
+// Effect says what happens to the messages. The title has the last sentences of a diagnostic's, and is "" in the usual case.
 func (b Backlog) Effect() topology.Finding {
 	var f topology.Finding
 	switch {
 	case b.IsDiscarded:
 		return topology.Finding{
-			Loss: topology.LossCertain, Title: ", and loses its messages",
+			Loss: topology.LossCertain, Title: "It loses its messages",
 			Effect: "Its stored messages are deleted, because delete_non_empty is true.",
 		}
 	case !b.IsMoved:
 		return topology.Finding{
-			Title:  ", if it is empty",
+			Title:  "It must be empty",
 			Effect: `It must have no backlog, because on_argument_change is "replace".`,
 		}
 	case b.IsStream:
-		f.Title = ", from a stream"
+		f.Title = "Its stream is copied"
 		f.Effect = "All messages of the stream are copied, including those that consumers have read. An " +
 			"interrupted apply duplicates them."
 	case b.Role == topology.RoleHold:
@@ -87,19 +87,19 @@ func (b Backlog) Effect() topology.Finding {
 
 	if b.HasNewLimit {
 		f.Loss = topology.LossPossible
-		f.Title += ", which can delete messages"
+		f.Title = topology.Title(f.Title, "The new settings can delete messages")
 		f.Effect += " The new settings then apply to them too, and can delete them."
 	}
 
 	switch {
 	case b.MayBeDiscarded:
 		f.Loss = topology.LossPossible
-		f.Title += ", and may lose messages"
+		f.Title = topology.Title(f.Title, "It may lose messages")
 		f.Effect += " If they do not fit or cannot be moved, delete_non_empty lets apply delete all of them. The " +
 			"plan warns of that. Messages that arrive through the default exchange can be lost too."
 	case b.MayLoseByName:
 		f.Loss = topology.LossPossible
-		f.Title += ", and may lose messages by name"
+		f.Title = topology.Title(f.Title, "It may lose messages that are sent by name")
 		f.Effect += " allow_default_exchange_loss lets apply lose messages that are sent to it by name meanwhile."
 	case b.HasUsedName:
 		f.Effect += " If clients may publish to it by name, the old queue stays until you confirm that they have stopped."

@@ -90,18 +90,19 @@ func (c Change) explain(s Step, consumers Consumers) Findings {
 	changes := c.describeChanges(q)
 	backlog := c.backlog(s, changes).Effect()
 	pause := describePause(s, consumers)
-	qualifiers := backlog.Title + pauseTitles[consumers]
+	consequence := pauseTitles[consumers]
 
 	if s.Kind == Move {
 		moves := fmt.Sprintf("Queue %q moves to %q in vhost %q.", s.From, s.To, c.VHost)
 		end := "The old queue is deleted once no other queue dead-letters to it by name." + pause
 		if s.Options.KeepsName {
-			qualifiers = backlog.Title + ", and keeps the old one"
+			consequence = "The old queue stays"
 			moves += " " + s.ReleaseAdvice()
 			end = fmt.Sprintf("The old queue stays, because %s.", s.KeptNameReason())
 		}
 
-		found := newWarning(fmt.Sprintf("A %s moves to another name%s", s.Role.Text(), qualifiers), moves)
+		title := fmt.Sprintf("A %s moves to another name", s.Role.Text())
+		found := newWarning(topology.Title(title, backlog.Title, consequence), moves)
 		found.Cause = topology.Sentences("All its bindings move with it, including those of other configurations.",
 			backlog.Effect, end)
 		return Findings{found}
@@ -113,7 +114,8 @@ func (c Change) explain(s Step, consumers Consumers) Findings {
 	}
 	waitingQueue := q.Migrating().TempQueue.Name
 
-	found := newWarning(fmt.Sprintf("A %s will be recreated with %s%s", s.Role.Text(), c.titleOf(q), qualifiers),
+	title := fmt.Sprintf("A %s will be recreated (%s)", s.Role.Text(), c.titleOf(q))
+	found := newWarning(topology.Title(title, backlog.Title, consequence),
 		fmt.Sprintf("Queue %q will be recreated in vhost %q, because RabbitMQ cannot change a queue's arguments.\n%s",
 			q.Name, c.VHost, indented(changes)))
 	found.Cause = fmt.Sprintf("%s %s Messages published to its exchanges meanwhile wait in queue %q.%s",
@@ -130,8 +132,8 @@ func (c Change) explain(s Step, consumers Consumers) Findings {
 const keepDriftAdvice = "To keep the queue with its live value, add the argument to ignore_arguments."
 
 var pauseTitles = map[Consumers]string{
-	RequeueingConsumers: ", while its consumers pause",
-	OtherConsumers:      ", while other clients consume it",
+	RequeueingConsumers: "Its consumers pause",
+	OtherConsumers:      "Other clients consume it",
 }
 
 func (c Change) backlog(s Step, changes []topology.Finding) rmqtopology.Backlog {

@@ -104,12 +104,15 @@ func (c Change) titleOf(q rmqtopology.Queue) string {
 // as the last apply left it.
 func describePolicy(
 	q, applied rmqtopology.Queue, live map[string]string, around rmqtopology.Surroundings,
-) (found []topology.Finding) {
+) string {
 	current := q
 	current.Policy = nil
 	if own, err := rmqtopology.ParsePolicy(live); err == nil && own.Name != "" {
 		current.Policy = &own
 	}
+
+	var found []topology.Finding
+	hasDrifted := false
 
 	edits := editsOf(current, q, around)
 	for _, d := range q.DiffPolicy(live, around.Policies...) {
@@ -122,8 +125,14 @@ func describePolicy(
 			f.Effect, f.Loss = edits[argument].Effect, edits[argument].Loss
 		}
 		found = append(found, f)
+		hasDrifted = hasDrifted || !isEdited
 	}
-	return found
+
+	name := rmqtopology.OwnPolicyName(q.Name)
+	if hasDrifted {
+		return fmt.Sprintf("Policy %q differs from the configuration.\n%s", name, indented(found))
+	}
+	return fmt.Sprintf("Policy %q gets new settings.\n%s", name, indented(found))
 }
 
 func indented(found []topology.Finding) string {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/findings"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
@@ -62,18 +61,22 @@ type EditFacts struct {
 func (e *Edit) Judge(f EditFacts) Findings {
 	found := slices.Concat(
 		e.Found,
-		f.Conflict.Check(),
-		f.NeededQueue.check(),
 		e.checkSettings(f.Facts),
 		e.checkIgnoredRoutes(f.Facts),
 		e.checkOwnPolicies(f),
+		e.checkChange(f.Change),
+		e.checkTopic(f),
 		f.Bindings.Check(e.VHost),
 		f.Deletion.Check(),
-		e.checkChange(f.Change),
-		e.checkImport(f.Change),
-		e.checkTopic(f),
+		f.NeededQueue.check(),
 	)
-	return e.explainRefusedRepair(found, f.Change)
+	found = append(e.explainRefusedRepair(found, f.Change), e.checkImport(f.Change)...)
+
+	// A resource that is refused gets no queue, so it is in no conflict yet.
+	if found.Refuses() {
+		return found
+	}
+	return append(found, f.Conflict.Check()...)
 }
 
 // JudgeOpen returns the findings that depend on the other resources of the plan, as far as they are planned.
@@ -113,6 +116,8 @@ type Conflict struct{ Kind, VHost, Name string }
 // Check refuses a conflict, unless it is the zero value.
 func (c Conflict) Check() Findings {
 	return newRefusal(fmt.Sprintf("Two resources have %q", c.Name), fmt.Sprintf("Two resources in this plan manage %s "+
-		"%q in vhost %q, so one would undo the other. %s Otherwise rename one of them, or free the name in an earlier "+
-		"apply.", c.Kind, c.Name, c.VHost, findings.AddressChangeAdvice)).When(c.Name != "")
+		"%q in vhost %q, so one would undo the other. If only the address changed, such as a for_each key, add a moved "+
+		"block. If the items of a list have shifted, change count to for_each, and add a moved block from each old index "+
+		"to its key. Otherwise rename one of them, or free the name in an earlier apply.", c.Kind, c.Name, c.VHost),
+	).When(c.Name != "")
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/findings"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -18,8 +17,8 @@ type Existing struct {
 }
 
 func (e Existing) refuse(summary, detail string) topology.Finding {
-	return RefuseExisting(e.IsPlan, summary, fmt.Sprintf("%s%s\nTo manage it, import it:\n%s\nor set "+
-		"adopt_existing = true.", detail, findings.AddressChangeAdvice, e.ImportBlock))
+	return RefuseExisting(e.IsPlan, summary, fmt.Sprintf("%s\nTo manage it, import it:\n%s\nor set "+
+		"adopt_existing = true. %s", detail, e.ImportBlock, otherCauses))
 }
 
 // checkExchange refuses the exchange unless it can be adopted. live and want describe its settings.
@@ -27,7 +26,7 @@ func (e Existing) checkExchange(name, live, want string) topology.Finding {
 	switch {
 	case !e.Adopt:
 		return e.refuse(fmt.Sprintf("Exchange %q already exists", name), fmt.Sprintf("In vhost %q it is %s, and the "+
-			"configuration says %s. An operator, an application or another resource may have created it. ",
+			"configuration says %s. An operator, an application or another resource may have created it.",
 			e.VHost, live, want))
 	case live != want:
 		return RefuseExisting(e.IsPlan, fmt.Sprintf("Exchange %q exists and cannot be adopted", name),
@@ -47,7 +46,7 @@ func (e Existing) checkBinding(b rmqtopology.Binding) topology.Finding {
 			text+"adopt_existing is true, so apply takes it over.")
 	}
 	return e.refuse(fmt.Sprintf("Binding from exchange %q to %q already exists", b.Source, b.Destination),
-		text+"It may belong to a topic's bindings, or to another resource. ")
+		text+"It may belong to a topic's bindings, or to another resource.")
 }
 
 // Import is the part of an [Edit] that guards a queue in its first update after an import. A difference is then usually
@@ -64,14 +63,21 @@ func (e *Edit) checkImport(f ChangeFacts) Findings {
 	i := e.Import
 	isRecreated := len(f.Steps) > 0 && (i.MayBeOtherQueue || !e.Change.KeepsBacklog)
 	isReplaced := isRecreated || e.Removal.MovesVHost
+	if i.Queue == "" || !isReplaced {
+		return nil
+	}
 
-	return newRefusal(fmt.Sprintf("Queue %q is imported and would be replaced", i.Queue), fmt.Sprintf("Queue %q in vhost "+
-		"%q differs from the configuration that imports it, and RabbitMQ cannot change a queue's arguments. To keep a "+
-		`queue as it is, end the import id with ?convention=custom, and set convention = "custom" or generate the `+
-		"configuration again. The command redeliver import-config writes both, and recognises other conventions. For a "+
-		"single argument, use extra_arguments or ignore_arguments. To replace the queue, set adopt_existing = true. To "+
-		`change its arguments and keep its messages, set on_argument_change = "migrate".`, i.Queue, i.VHost),
-	).At("arguments").When(i.Queue != "" && isReplaced)
+	found := newRefusal(fmt.Sprintf("Queue %q is imported and would be replaced", i.Queue),
+		fmt.Sprintf("Queue %q in vhost %q differs from the configuration that imports it.", i.Queue, i.VHost))
+	if isRecreated {
+		found.Cause = indented(e.Change.describeChanges(f.Steps[0].Queue()))
+	}
+
+	found.Fix = "To keep the queue as it is, let redeliver import-config write the configuration, or set " +
+		`convention = "custom" and end the import id with ?convention=custom. For a single argument, use ` +
+		`extra_arguments or ignore_arguments. To change the queue and keep its messages, set on_argument_change = ` +
+		`"migrate". To replace it, set adopt_existing = true.`
+	return Findings{found.At("arguments")}
 }
 
 // Takeover says whether a create may take over a queue that exists, and what to advise if not.
@@ -98,3 +104,7 @@ func (t Takeover) Refuse(q rmqtopology.Queue, liveArgs map[string]string) error 
 	}
 	return nil
 }
+
+// otherCauses ends the refusal of an object that exists, or that two resources have.
+const otherCauses = "If only the resource's address changed, add a moved block. The troubleshooting guide has the " +
+	"other causes, such as create_before_destroy and a shifted count."

@@ -98,8 +98,7 @@ func (e *Edit) explainOwnPolicies(around rmqtopology.Surroundings) Findings {
 		differences := q.DiffPolicy(live)
 
 		all = append(all, each.Map(differences, reversed)...)
-		texts = append(texts, fmt.Sprintf("Policy %q differs from the configuration.\n%s",
-			rmqtopology.OwnPolicyName(q.Name), indented(describePolicy(q, appliedVersion(q, e.StateQueues), live, around))))
+		texts = append(texts, describePolicy(q, appliedVersion(q, e.StateQueues), live, around))
 		changesDelay = changesDelay || q.Role == topology.RoleHold && rmqtopology.DelayChanges(differences)
 	}
 
@@ -111,7 +110,8 @@ func (e *Edit) explainOwnPolicies(around rmqtopology.Surroundings) Findings {
 		effect += " Existing messages keep their old delay, and newer messages wait behind them."
 	}
 
-	title := fmt.Sprintf("The policy of a %s will have %s", changed[0].Role.Text(), topology.TitleOf(changed[0].Name, all))
+	first := changed[0]
+	title := fmt.Sprintf("The policy of a %s will change (%s)", first.Role.Text(), topology.TitleOf(first.Name, all))
 	return Findings{newWarning(title, strings.Join(append(texts, effect), "\n")).At("settings_via")}
 }
 

@@ -48,7 +48,7 @@ func TestOwnPolicies(t *testing.T) {
 		p[key] = value
 		return map[string]map[string]string{own[0].Name: p}
 	}
-	const differs = `Warning[settings_via]: The policy of a hold queue will have|`
+	const differs = `Warning[settings_via]: The policy of a hold queue will change|`
 	for _, test := range []struct {
 		queues []rmqtopology.Queue
 		state  map[string]map[string]string

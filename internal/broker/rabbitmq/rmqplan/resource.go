@@ -36,8 +36,8 @@ type Resource struct {
 	Merge bool
 	// StateExchanges has the state's exchanges, in the form that [CheckExchange] takes.
 	StateExchanges []string
-	// ImportBlock is the code that imports the resource. ExistsAdvice says why its queues may exist already.
-	ImportBlock, ExistsAdvice string
+	// ImportBlock is the code that imports the resource.
+	ImportBlock string
 }
 
 // Check compares the resource with the broker. It refuses settings that the broker does not support, and warns of
@@ -149,8 +149,9 @@ func (r Resource) checkExisting(f Facts) Findings {
 		return nil
 	case !r.Adopt:
 		return Findings{RefuseExisting(isPlan, fmt.Sprintf("Queue %q already exists", names[0]),
-			fmt.Sprintf("This plan creates it in vhost %q.\n%s\n%s\nTo manage it, import it:\n%s\nor set adopt_existing "+
-				"= true.", r.VHost, strings.Join(texts, "\n"), r.ExistsAdvice, r.ImportBlock))}
+			fmt.Sprintf("This plan creates it in vhost %q.\n%s\nTo manage it, import it:\n%s\nor set adopt_existing = true. "+
+				"If another configuration manages it, first run terraform state rm there for the topic and its queues. %s",
+				r.VHost, strings.Join(texts, "\n"), r.ImportBlock, otherCauses))}
 	case hasDifferences:
 		return Findings{RefuseExisting(isPlan, fmt.Sprintf("Queue %q exists and cannot be adopted", names[0]),
 			fmt.Sprintf("The queue in vhost %q has different arguments, and RabbitMQ cannot change them.\n%s\nAccept a "+
