@@ -144,10 +144,7 @@ func (r *bindingResource) create(ctx context.Context, plan *bindingResourceModel
 		}
 	}
 	if found && !isOwned && !plan.AdoptExisting.ValueBool() {
-		return fmt.Errorf("the binding from exchange %q to %s %q with key %q in vhost %q already exists, so it was not created. "+
-			"It may belong to a topic's bindings, or to another resource.\nTo manage it, import it:\n%s\nor set adopt_existing = true",
-			b.Source, b.DestinationType, b.Destination, b.RoutingKey, plan.VHost.ValueString(),
-			tfutil.ImportBlock(bindingTypeName, plan.ID.ValueString()))
+		return existing(bindingTypeName, plan.ID, plan.AdoptExisting).OfBinding(plan.VHost.ValueString(), b).Check(true).Err()
 	}
 
 	// Bind the new name of a renamed exchange first, because nothing may fail once the binding itself exists.
@@ -200,7 +197,7 @@ func (r *bindingResource) Read(ctx context.Context, req resource.ReadRequest, re
 	}
 	state.Migrating = migratingValue(isUnfinished)
 	if resp.Private != nil { // a list resource keeps no state
-		setFlag(ctx, resp.Private, guardedKey, r.Runtime.IsGuarded(state.destination()), &resp.Diagnostics)
+		tfutil.SetFlag(ctx, resp.Private, guardedKey, r.Runtime.IsGuarded(state.destination()), &resp.Diagnostics)
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &state)...)
 }

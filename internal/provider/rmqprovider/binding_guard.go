@@ -9,6 +9,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
+	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
 
 // guardedKey is the private state key of the flag that a binding's destination is a guarded queue: see
@@ -43,7 +44,7 @@ func (r *bindingResource) goesWithGuardedTopic(ctx context.Context, e bindingEdi
 	}
 
 	// A full destroy plans a binding before the topic that it refers to.
-	return !r.Runtime.IsUpdatePlan() && hasFlag(ctx, req.Private, guardedKey)
+	return !r.Runtime.IsUpdatePlan() && tfutil.HasFlag(ctx, req.Private, guardedKey)
 }
 
 // awaitQuiet refuses to delete a binding with its topic while messages still flow.

@@ -39,7 +39,7 @@ func (r *bindingResource) ModifyPlan(
 
 	r.Runtime.Report(ctx, &resp.Diagnostics, rmqchange.Verdict{Gaps: g.Gaps, Findings: facts.Judge()})
 	if e.state != nil {
-		setFlag(ctx, resp.Private, guardedKey, r.goesWithGuardedTopic(ctx, e, req), &resp.Diagnostics)
+		tfutil.SetFlag(ctx, resp.Private, guardedKey, r.goesWithGuardedTopic(ctx, e, req), &resp.Diagnostics)
 	}
 }
 
@@ -91,7 +91,7 @@ func gatherBinding(ctx context.Context, g *rmqchange.Gatherer, e bindingEdit) (f
 
 	b, _, _ := plan.binding()
 	f.Binding = b
-	f.Existing = existing(g, plan.VHost.ValueString(), bindingTypeName, plan.ID.ValueString(), plan.AdoptExisting)
+	f.VHost = plan.VHost.ValueString()
 	g.RoutingOf(f.VHost).Plan(routes.VHost{Bindings: []rmqtopology.Binding{b}})
 	f.SharedDestination = g.ClaimBindingsTo(f.VHost, b, tfutil.Uses)
 	if e.isSecondPlan {
@@ -102,7 +102,7 @@ func gatherBinding(ctx context.Context, g *rmqchange.Gatherer, e bindingEdit) (f
 	if state != nil {
 		oldObjects = state.objects()
 	}
-	if f.Conflict = g.Claim(oldObjects, plan.objects(), f.Adopt); f.Conflict.Name != "" {
+	if f.Conflict = g.Claim(oldObjects, plan.objects(), plan.AdoptExisting.ValueBool()); f.Conflict.Name != "" {
 		return f
 	}
 	if slices.Equal(oldObjects, plan.objects()) {
@@ -117,7 +117,7 @@ func gatherBinding(ctx context.Context, g *rmqchange.Gatherer, e bindingEdit) (f
 	f.Renames, f.Denied = g.ObstaclesTo(ctx, f.VHost, []rmqtopology.Binding{b})
 
 	if state == nil || !state.VHost.Equal(plan.VHost) {
-		gatherNewBinding(ctx, g, plan.objects()[0].Key(), &f)
+		gatherNewBinding(ctx, g, plan, &f)
 	} else {
 		gatherRebinding(ctx, g, state, &f)
 	}
@@ -125,19 +125,21 @@ func gatherBinding(ctx context.Context, g *rmqchange.Gatherer, e bindingEdit) (f
 }
 
 // gatherNewBinding reads whether a binding exists, and who has it.
-func gatherNewBinding(ctx context.Context, g *rmqchange.Gatherer, key string, f *rmqplan.OwnBinding) {
+func gatherNewBinding(ctx context.Context, g *rmqchange.Gatherer, plan *bindingResourceModel, f *rmqplan.OwnBinding) {
 	view, ok := g.CheckedView()
 	if !ok {
 		return
 	}
 	f.Duplicating = g.Duplicates(ctx, f.VHost, []rmqtopology.Binding{f.Binding}, nil, false)
 
-	switch {
+	switch key := plan.objects()[0].Key(); {
 	case g.Claims.Has(key, rmqchange.RenamesFrom):
 		f.HandoverUsage, _ = migration.DescribeUsage(ctx, g.Admin, f.VHost, f.Binding.Destination, true)
 	case !g.IsInState(key) && !g.Claims.Has(key, rmqchange.Destroys):
-		found, err := rmqchange.FindBinding(ctx, view, f.VHost, f.Binding)
-		f.Exists = g.OK(err) && found
+		if found, err := rmqchange.FindBinding(ctx, view, f.VHost, f.Binding); g.OK(err) && found {
+			f.Existing = existing(bindingTypeName, plan.ID, plan.AdoptExisting).OfBinding(f.VHost, f.Binding)
+			f.IsPlan = g.Refreshed.Load()
+		}
 	}
 }
 
@@ -162,12 +164,5 @@ func gatherRebinding(ctx context.Context, g *rmqchange.Gatherer, state *bindingR
 	if movesWithDestination := g.Claims.Has(state.destination().Key(), rmqchange.RenamesFrom); !movesWithDestination {
 		f.Needed = g.NeededBindings(ctx, j, []rmqtopology.Binding{old})
 		f.OldDestination = old.Destination
-	}
-}
-
-// existing describes an exchange or binding resource, in case its object is already on the broker.
-func existing(g *rmqchange.Gatherer, vhost, typeName, id string, adopt types.Bool) rmqplan.Existing {
-	return rmqplan.Existing{
-		VHost: vhost, Adopt: adopt.ValueBool(), IsPlan: g.Refreshed.Load(), ImportBlock: tfutil.ImportBlock(typeName, id),
 	}
 }

@@ -117,7 +117,7 @@ func (r *bindingResource) Delete(ctx context.Context, req resource.DeleteRequest
 		(r.Runtime.WasAdopted(state.objects()[0].Key()) || admin.VHostGone(ctx, vhost)) {
 		return
 	}
-	if err == nil && hasFlag(ctx, req.Private, guardedKey) {
+	if err == nil && tfutil.HasFlag(ctx, req.Private, guardedKey) {
 		err = r.awaitQuiet(ctx, &state)
 	}
 	var j *journal.Journal

@@ -38,15 +38,15 @@ resource "redeliver_rabbitmq_binding" "orders" {
 	tftest.Expect(t, out, `Warning: Binding from exchange "amq.topic" to "orders" already exists`, "routing_key=a")
 	out = c.ApplyFails()
 	// Equal: the import command, and what may have caused it.
-	tftest.Expect(t, out, "Could not create the topic", `Queue "orders" in vhost`, "already exists, so it was not created", "Its arguments match the configuration",
+	tftest.Expect(t, out, "Could not create the topic", `Queue "orders" already exists`, "match the configuration",
 		"An operator, an application or an interrupted apply may have created it. If the resource has create_before_destroy, or inherits it", "import { to = redeliver_rabbitmq_topic.NAME",
 		fmt.Sprintf(`id = "%s/orders?convention=shove"`, b.vhost), "or set adopt_existing = true")
 	// Different: what differs as well, and no tier is made.
-	tftest.Expect(t, out, "Could not create the hold ladder", `Queue "orders-hold-30s"`, "already exists", "Its arguments differ from the configuration",
+	tftest.Expect(t, out, "Could not create the hold ladder", `Queue "orders-hold-30s"`, "already exists", "differ from the configuration",
 		"x-dead-letter-routing-key is not set on the broker", "x-message-ttl is 31000 on the broker",
 		"import { to = redeliver_rabbitmq_hold_ladder.NAME")
 	b.mustBeGone("queues/%s/orders-hold-5s")
-	tftest.Expect(t, out, "Could not create the exchange", `Exchange "shop"`, "already exists as direct, durable", "import { to = redeliver_rabbitmq_exchange.NAME")
+	tftest.Expect(t, out, "Could not create the exchange", `Exchange "shop"`, "already exists", "it is direct, durable", "import { to = redeliver_rabbitmq_exchange.NAME")
 	tftest.Expect(t, out, "Could not create the binding", "already exists", "import { to = redeliver_rabbitmq_binding.NAME",
 		fmt.Sprintf(`id = "%s/amq.topic/queue/orders?routing_key=a"`, b.vhost))
 	if state := c.State(); len(state) != 1 {
@@ -75,7 +75,7 @@ func TestReplaceUnderAnInheritedCreateBeforeDestroy(t *testing.T) {
 	c.Apply()
 	// The dead-letter queue inherits it from the topic that depends on it.
 	out := c.ApplyFails("-replace=redeliver_rabbitmq_dead_letter_queue.orders")
-	tftest.Expect(t, out, "+/- create replacement and then destroy", `Queue "orders-dlq"`, "already exists, so it was not created",
+	tftest.Expect(t, out, "+/- create replacement and then destroy", `Queue "orders-dlq"`, "already exists",
 		"create_before_destroy, or inherits it from a dependent resource")
 	b.mustHave("queue orders", "queue orders-dlq")
 	tftest.Expect(t, c.Plan(), "No changes")

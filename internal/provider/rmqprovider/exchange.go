@@ -134,21 +134,9 @@ func (r *exchangeResource) completePlan(plan *exchangeModel) (rmqadmin.LiveExcha
 	return plan.toExchange(args), err
 }
 
-// refuseAdoption refuses an existing exchange that the resource does not manage yet. It returns nil only if
-// adopt_existing is set and the exchange has the configured settings.
-func refuseAdoption(plan *exchangeModel, live, want rmqadmin.LiveExchange) error {
-	switch {
-	case !plan.AdoptExisting.ValueBool():
-		return fmt.Errorf("exchange %q in vhost %q already exists as %s, so it was not created.\nAn operator, "+
-			"an application or another resource may have created it. create_before_destroy, even if inherited, also causes this error.\n"+
-			"To manage it, import it:\n%s\nor set adopt_existing = true",
-			want.Name, want.VHost, describeExchange(live), tfutil.ImportBlock(exchangeTypeName, plan.importID()))
-	case describeExchange(live) != describeExchange(want):
-		return fmt.Errorf("exchange %q in vhost %q exists and cannot be adopted: it is %s and the configuration says %s; RabbitMQ cannot change an exchange",
-			want.Name, want.VHost, describeExchange(live), describeExchange(want))
-	default:
-		return nil
-	}
+func (m *exchangeModel) existing(live, want rmqadmin.LiveExchange) rmqplan.Existing {
+	return existing(exchangeTypeName, m.ID, m.AdoptExisting).
+		OfExchange(want.VHost, want.Name, describeExchange(live), describeExchange(want))
 }
 
 func (r *exchangeResource) create(ctx context.Context, plan *exchangeModel) error {
@@ -176,7 +164,7 @@ func (r *exchangeResource) create(ctx context.Context, plan *exchangeModel) erro
 	case err != nil:
 		return err
 	default:
-		if err := refuseAdoption(plan, live, want); err != nil {
+		if err := plan.existing(live, want).Check(true).Err(); err != nil {
 			return err
 		}
 		r.Runtime.NoteAdopted(key)
@@ -269,10 +257,10 @@ func (r *exchangeResource) Delete(ctx context.Context, req resource.DeleteReques
 		return
 	}
 	err := r.delete(ctx, &state, tfutil.DeleteAnyway(ctx, req.Private, state.DeleteInUse),
-		hasFlag(ctx, req.Private, leaveIfUsedKey), &resp.Diagnostics)
+		tfutil.HasFlag(ctx, req.Private, leaveIfUsedKey), &resp.Diagnostics)
 	if err != nil {
 		r.Runtime.AddFailure(&resp.Diagnostics, "Could not delete the exchange", err)
-		allowLeaving(ctx, resp.Private, false, &resp.Diagnostics)
+		tfutil.SetFlag(ctx, resp.Private, leaveIfUsedKey, false, &resp.Diagnostics)
 		tfutil.ClearDeleteAnyway(ctx, resp.Private, &resp.Diagnostics)
 	}
 }

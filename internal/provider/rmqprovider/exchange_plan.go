@@ -56,7 +56,7 @@ func (r *exchangeResource) ModifyPlan(
 	// Unless the plan is a full destroy, Delete may find the exchange in use even if all its users are planned away. A
 	// binding that another resource drops is removed by that resource's update, which can run after the delete.
 	mayLeave := !isAnswered || g.Claims.KeepsAny.Load() || len(use.remaining(g)) > 0
-	allowLeaving(ctx, resp.Private, mayLeave && !cmp.Or(e.plan, e.state).DeleteInUse.ValueBool(), &resp.Diagnostics)
+	tfutil.SetFlag(ctx, resp.Private, leaveIfUsedKey, mayLeave && !cmp.Or(e.plan, e.state).DeleteInUse.ValueBool(), &resp.Diagnostics)
 }
 
 func (r *exchangeResource) resolve(
@@ -131,7 +131,8 @@ func gatherExchange(
 		return f, false
 	}
 
-	f.Existing = existing(g, want.VHost, exchangeTypeName, plan.importID(), plan.AdoptExisting)
+	f.IsPlan = g.Refreshed.Load()
+	f.VHost = want.VHost
 	f.Name = want.Name
 	f.Settings = describeExchange(*want)
 	f.Arguments = want.Arguments
@@ -144,7 +145,7 @@ func gatherExchange(
 		live, found := findExchange(ctx, g, *want)
 		isRecreated = isRenamed && found && rmqchange.ExchangeDiffers(live, *want)
 		if found && !g.IsInState(plan.objects()[0].Key()) {
-			f.LiveSettings = describeExchange(live)
+			f.Existing = plan.existing(live, *want)
 		}
 	}
 

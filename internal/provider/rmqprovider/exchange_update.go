@@ -79,7 +79,7 @@ func (r *exchangeResource) update(
 	case errors.Is(err, rmqadmin.ErrNotFound):
 		err = nil
 	case exists && !isOwnName:
-		err = refuseAdoption(plan, live, want)
+		err = plan.existing(live, want).Check(true).Err()
 	}
 	if err != nil {
 		return err

@@ -2,7 +2,6 @@ package rmqprovider
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -26,22 +25,6 @@ import (
 // exchange to its dead-letter or parked queue. The queue's resource creates that binding for the topic that its topic
 // attribute names. Any other topic that shares the queue creates the binding itself, and stores it as a shared route.
 const sharedRoutesKey = "shared_routes"
-
-func storedBindings(ctx context.Context, private tfutil.PrivateState, key string) (routes []rmqtopology.Binding) {
-	text, _ := private.GetKey(ctx, key)
-	_ = json.Unmarshal(text, &routes) // the key is usually absent
-	return routes
-}
-
-func storeBindings(
-	ctx context.Context, private tfutil.PrivateState, key string, routes []rmqtopology.Binding, diags *diag.Diagnostics,
-) {
-	var text []byte // removes the key
-	if len(routes) > 0 {
-		text, _ = json.Marshal(routes)
-	}
-	diags.Append(private.SetKey(ctx, key, text)...)
-}
 
 // failureRoutes returns the vhost of a topic, and the bindings through which it reaches its dead-letter and parked queues.
 func failureRoutes(manifest string) (vhost string, routes []rmqtopology.Binding, err error) {
@@ -126,10 +109,10 @@ func (r *topicResource) bindFailureQueues(
 	if err != nil {
 		return nil, err
 	}
-	oldRoutes := storedBindings(ctx, resp.Private, sharedRoutesKey)
+	oldRoutes := tfutil.Load[[]rmqtopology.Binding](ctx, resp.Private, sharedRoutesKey)
 	allRoutes := rmqplan.SubtractBindings(slices.Concat(oldRoutes, missingRoutes), nil)
 	// Save both the old and the new routes now, so that the topic still tracks them if the update fails.
-	storeBindings(ctx, resp.Private, sharedRoutesKey, allRoutes, &resp.Diagnostics)
+	tfutil.StoreList(ctx, resp.Private, sharedRoutesKey, allRoutes, &resp.Diagnostics)
 	_, routes, _ := failureRoutes(manifest)
 	ownRoutes := rmqplan.IntersectBindings(allRoutes, routes)
 	c.Before, c.After = withRoutes(c.Before, oldRoutes), withRoutes(c.After, ownRoutes)

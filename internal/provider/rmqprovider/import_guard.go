@@ -72,7 +72,7 @@ func (e *resolution) resolveImportedBindings(ctx context.Context, noun, name str
 		isReplaced := slices.ContainsFunc(added, func(b rmqtopology.Binding) bool { return b.Source == old.Source })
 		return tfutil.IsImporting(ctx, req.Private) || !isReplaced && !isOnlyChange
 	})
-	storeBindings(ctx, resp.Private, postponedBindingsKey, postponed, &resp.Diagnostics)
+	tfutil.StoreList(ctx, resp.Private, postponedBindingsKey, postponed, &resp.Diagnostics)
 
 	vhost := e.prior.part().VHost.ValueString()
 	e.Found = slices.Concat(e.Found,
@@ -97,8 +97,8 @@ func matchesExcept(attribute string, config, state tftypes.Value) bool {
 
 // restorePostponedBindings moves the bindings that the plan stored to a state's bindings.
 func restorePostponedBindings(ctx context.Context, bindings *types.Set, resp *resource.ReadResponse) {
-	if postponed := storedBindings(ctx, resp.Private, postponedBindingsKey); len(postponed) > 0 {
+	if postponed := tfutil.Load[[]rmqtopology.Binding](ctx, resp.Private, postponedBindingsKey); len(postponed) > 0 {
 		*bindings = bindingSet(append(rmqplan.SubtractBindings(bindingsOf(*bindings, "", ""), postponed), postponed...))
-		storeBindings(ctx, resp.Private, postponedBindingsKey, nil, &resp.Diagnostics)
+		resp.Diagnostics.Append(resp.Private.SetKey(ctx, postponedBindingsKey, nil)...)
 	}
 }

@@ -58,7 +58,7 @@ func (r *holdLadderResource) resolveEdit(
 	}
 
 	if !e.IsReplacementCreate {
-		setFlag(ctx, resp.Private, awaitUsersKey, e.Removal.MovesVHost, diags)
+		tfutil.SetFlag(ctx, resp.Private, awaitUsersKey, e.Removal.MovesVHost, diags)
 	}
 	return e.finish(ctx)
 }

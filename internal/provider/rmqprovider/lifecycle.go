@@ -141,9 +141,8 @@ func (l *lifecycle) createRequest(
 	ctx context.Context, m *partModel, objects rmqtopology.Objects, diags *diag.Diagnostics,
 ) rmqchange.CreateRequest {
 	return rmqchange.CreateRequest{
-		VHost: m.VHost.ValueString(), Objects: objects, Adopt: m.AdoptExisting.ValueBool(), Merge: m.MergePolicy.ValueBool(),
-		Ignore: tfutil.StringsOf(ctx, m.IgnoreArguments), ResourceType: l.TypeName, ImportID: m.ID.ValueString(),
-		Diags: diags,
+		VHost: m.VHost.ValueString(), Objects: objects, Existing: existing(l.TypeName, m.ID, m.AdoptExisting),
+		Merge: m.MergePolicy.ValueBool(), Ignore: tfutil.StringsOf(ctx, m.IgnoreArguments), Diags: diags,
 	}
 }
 
@@ -229,7 +228,7 @@ func (l *lifecycle) deleteQueues(
 	request.Role = l.role
 	request.Timeout = tfutil.Timeout(state.changes().Timeouts, "delete", defaultChangeTimeout)
 	request.MayMigrate = l.role != topology.RoleHold && state.onChange() != rmqplan.OnChangeReplace
-	request.IsReplaced = hasFlag(ctx, private, replacedKey)
+	request.IsReplaced = tfutil.HasFlag(ctx, private, replacedKey)
 	return l.Runtime.SafeDelete(ctx, request, diags)
 }
 
@@ -251,4 +250,9 @@ func (l *lifecycle) importState(
 	if err == nil {
 		resp.Diagnostics.Append(resp.State.Set(ctx, m)...)
 	}
+}
+
+// existing says what a resource does if its object is already on the broker.
+func existing(typeName string, id types.String, adopt types.Bool) rmqplan.Existing {
+	return rmqplan.Existing{Adopt: adopt.ValueBool(), ImportBlock: tfutil.ImportBlock(typeName, id.ValueString())}
 }

@@ -3,7 +3,6 @@ package rmqprovider
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"maps"
 	"slices"
 
@@ -46,7 +45,7 @@ func (l *lifecycle) modifyPlan(
 
 	if edit.Target != nil {
 		mayLeave := g.Facts.Target != nil && (!isAnswered || l.Runtime.IsUpdatePlan())
-		allowLeaving(ctx, resp.Private, mayLeave, &resp.Diagnostics)
+		tfutil.SetFlag(ctx, resp.Private, leaveIfUsedKey, mayLeave, &resp.Diagnostics)
 	}
 }
 
@@ -170,8 +169,7 @@ func (e *resolution) finish(ctx context.Context) rmqplan.Edit {
 	return e.Edit
 }
 
-// resolveRemoval finds the queues before and after the plan. The plan of an update passes the state's queues on,
-// because Terraform plans the resource again without its state if the user has asked for a replacement.
+// resolveRemoval finds the queues before and after the plan.
 func (e *resolution) resolveRemoval(ctx context.Context) {
 	private, diags := e.resp.Private, &e.resp.Diagnostics
 
@@ -180,20 +178,19 @@ func (e *resolution) resolveRemoval(ctx context.Context) {
 		after = queuesOf(e.plan)
 	}
 
-	if e.state == nil {
-		before = priorQueues(ctx, private)
-	} else {
+	switch {
+	case e.state == nil:
+		before = tfutil.Load[[]rmqchange.Object](ctx, private, priorQueuesKey)
+	case e.plan != nil && e.prior != nil:
 		before = queuesOf(e.state)
-
-		var text []byte // removes the key
-		if e.plan != nil && e.prior != nil {
-			text, _ = json.Marshal(before) // strings always encode
-		}
-		diags.Append(private.SetKey(ctx, priorQueuesKey, text)...)
+		tfutil.StoreList(ctx, private, priorQueuesKey, before, diags)
+	default:
+		before = queuesOf(e.state)
+		diags.Append(private.SetKey(ctx, priorQueuesKey, nil)...)
 	}
 
 	isRequested := e.state == nil && len(before) > 0
-	setFlag(ctx, private, replacedKey, isRequested && slices.Equal(before, after), diags)
+	tfutil.SetFlag(ctx, private, replacedKey, isRequested && slices.Equal(before, after), diags)
 
 	owned := func(o rmqchange.Object) rmqplan.OwnedQueue { return rmqplan.OwnedQueue{VHost: o.VHost, Name: o.Name} }
 	e.Removal.Before = each.Map(before, owned)
@@ -201,15 +198,4 @@ func (e *resolution) resolveRemoval(ctx context.Context) {
 	e.Removal.Destroyed = e.plan == nil
 	e.Removal.Replaced = e.Removal.MovesVHost || isRequested
 	e.Removal.IsReplacementCreate = e.IsReplacementCreate
-}
-
-// priorQueuesKey is the private state key under which the plan of an update passes the state's queues on. If the user
-// has asked for a replacement, Terraform plans the resource again without its state.
-const priorQueuesKey = "prior_queues"
-
-// priorQueues returns the queues that a create replaces at the user's request.
-func priorQueues(ctx context.Context, private tfutil.PrivateState) (queues []rmqchange.Object) {
-	text, _ := private.GetKey(ctx, priorQueuesKey)
-	_ = json.Unmarshal(text, &queues) // the key is usually absent
-	return queues
 }

@@ -1,13 +1,5 @@
 package rmqprovider
 
-import (
-	"context"
-
-	"github.com/hashicorp/terraform-plugin-framework/diag"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
-)
-
 // Terraform deletes a removed resource before it updates the resources that use it. While the delete is planned, it is
 // unknown whether resources that are planned later will stop using the object. So the plan sets a flag that lets Delete
 // leave a used object on the broker, and each later update of the same apply tries the delete again.
@@ -24,20 +16,6 @@ const awaitUsersKey = "await_users"
 // new one has the same queues.
 const replacedKey = "replaced"
 
-// allowLeaving sets whether Delete may leave an object that is still used.
-func allowLeaving(ctx context.Context, private tfutil.PrivateState, isAllowed bool, diags *diag.Diagnostics) {
-	setFlag(ctx, private, leaveIfUsedKey, isAllowed, diags)
-}
-
-func setFlag(ctx context.Context, private tfutil.PrivateState, key string, isSet bool, diags *diag.Diagnostics) {
-	var value []byte // removes the key
-	if isSet {
-		value = []byte("true")
-	}
-	diags.Append(private.SetKey(ctx, key, value)...)
-}
-
-func hasFlag(ctx context.Context, private tfutil.PrivateState, key string) bool {
-	value, _ := private.GetKey(ctx, key)
-	return len(value) > 0
-}
+// priorQueuesKey is the private state key under which the plan of an update passes the state's queues on. If the user
+// has asked for a replacement, Terraform plans the resource again without its state.
+const priorQueuesKey = "prior_queues"

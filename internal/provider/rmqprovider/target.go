@@ -28,23 +28,23 @@ func deleteTarget(
 ) {
 	err := remove(ctx, &resp.Diagnostics)
 	var inUseErr *rmqadmin.DeadLetterTargetError
-	for start := time.Now(); errors.As(err, &inUseErr) && hasFlag(ctx, req.Private, awaitUsersKey) &&
+	for start := time.Now(); errors.As(err, &inUseErr) && tfutil.HasFlag(ctx, req.Private, awaitUsersKey) &&
 		time.Since(start) < awaitUsersTimeout; {
 		if sleep.For(ctx, time.Second) != nil {
 			break
 		}
 		err = remove(ctx, &resp.Diagnostics)
 	}
-	if errors.As(err, &inUseErr) && hasFlag(ctx, req.Private, leaveIfUsedKey) {
+	if errors.As(err, &inUseErr) && tfutil.HasFlag(ctx, req.Private, leaveIfUsedKey) {
 		resp.Diagnostics.AddWarning(fmt.Sprintf("Queue %q was left in place", inUseErr.Queue),
 			rmqchange.LeftInPlaceDetail(rmqchange.QueueObject(inUseErr.VHost, inUseErr.Queue),
 				topology.QuotedList(inUseErr.Sources)))
 		rt.DeleteLater(inUseErr.VHost, func(ctx context.Context) bool { return remove(ctx, &diag.Diagnostics{}) == nil })
 	} else if err != nil {
 		rt.AddRefusal(&resp.Diagnostics, "Could not delete the "+noun, err)
-		allowLeaving(ctx, resp.Private, false, &resp.Diagnostics)
-		setFlag(ctx, resp.Private, awaitUsersKey, false, &resp.Diagnostics)
-		setFlag(ctx, resp.Private, replacedKey, false, &resp.Diagnostics)
+		tfutil.SetFlag(ctx, resp.Private, leaveIfUsedKey, false, &resp.Diagnostics)
+		tfutil.SetFlag(ctx, resp.Private, awaitUsersKey, false, &resp.Diagnostics)
+		tfutil.SetFlag(ctx, resp.Private, replacedKey, false, &resp.Diagnostics)
 		tfutil.ClearDeleteAnyway(ctx, resp.Private, &resp.Diagnostics)
 	}
 }

@@ -122,7 +122,7 @@ func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, 
 		return
 	}
 	r.create(ctx, &plan, withRoutes(objects, ownRoutes), plan.referencedQueues(ctx), resp, func([]string) {
-		storeBindings(ctx, resp.Private, sharedRoutesKey, ownRoutes, &resp.Diagnostics)
+		tfutil.StoreList(ctx, resp.Private, sharedRoutesKey, ownRoutes, &resp.Diagnostics)
 	})
 }
 
@@ -176,7 +176,7 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 	if err != nil {
 		return
 	}
-	sharedRoutes := storedBindings(ctx, req.Private, sharedRoutesKey)
+	sharedRoutes := tfutil.Load[[]rmqtopology.Binding](ctx, req.Private, sharedRoutesKey)
 	exchanges, err = state.markLostRoutes(ctx, admin, sharedRoutes, exchanges, &resp.Diagnostics)
 	rmqchange.AddBrokerError(&resp.Diagnostics, "Could not read the topic's routes", err)
 	if err != nil {
@@ -224,7 +224,7 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 	}
 	r.Runtime.AddFailure(&resp.Diagnostics, "Could not update the topic", err)
 	if err == nil && r.update(ctx, &plan, c, resp) {
-		storeBindings(ctx, resp.Private, sharedRoutesKey, ownRoutes, &resp.Diagnostics)
+		tfutil.StoreList(ctx, resp.Private, sharedRoutesKey, ownRoutes, &resp.Diagnostics)
 	}
 }
 
@@ -283,11 +283,11 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 		err = r.deleteQueues(ctx, &state, request, req.Private, &resp.Diagnostics)
 	}
 	if err == nil {
-		err = r.unbindFailureQueues(ctx, &state, storedBindings(ctx, req.Private, sharedRoutesKey), &resp.Diagnostics)
+		err = r.unbindFailureQueues(ctx, &state, tfutil.Load[[]rmqtopology.Binding](ctx, req.Private, sharedRoutesKey), &resp.Diagnostics)
 	}
 	if err != nil {
 		r.Runtime.AddRefusal(&resp.Diagnostics, "Could not delete the topic", err)
-		setFlag(ctx, resp.Private, replacedKey, false, &resp.Diagnostics)
+		tfutil.SetFlag(ctx, resp.Private, replacedKey, false, &resp.Diagnostics)
 		tfutil.ClearDeleteAnyway(ctx, resp.Private, &resp.Diagnostics)
 	}
 }

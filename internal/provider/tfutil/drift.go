@@ -103,18 +103,13 @@ func liveAttributes(ctx context.Context, req resource.ModifyPlanRequest, resp *r
 	if req.Config.Raw.IsNull() || req.State.Raw.IsNull() {
 		return nil
 	}
-	var earlier []string
-	text, _ := req.Private.GetKey(ctx, liveValuesKey)
-	_ = json.Unmarshal(text, &earlier) // the key is usually absent
+	earlier := Load[[]string](ctx, req.Private, liveValuesKey)
 	config, state := fieldsOf(req.Config.Raw), fieldsOf(req.State.Raw)
 	applied := fieldsOf(Applied(ctx, req.State, req.Private).Raw)
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(state)), func(name string) bool {
 		return !config[name].Equal(state[name]) || state[name].Equal(applied[name]) && !slices.Contains(earlier, name)
 	})
-	if text = nil; len(names) > 0 {
-		text, _ = json.Marshal(names) // strings always encode
-	}
-	resp.Diagnostics.Append(resp.Private.SetKey(ctx, liveValuesKey, text)...)
+	StoreList(ctx, resp.Private, liveValuesKey, names, &resp.Diagnostics)
 	return names
 }
 

@@ -2,6 +2,7 @@ package tfutil
 
 import (
 	"context"
+	"encoding/json"
 	"strconv"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -24,6 +25,36 @@ const deleteAnywayKey = "delete_anyway"
 type PrivateState interface {
 	GetKey(ctx context.Context, key string) ([]byte, diag.Diagnostics)
 	SetKey(ctx context.Context, key string, value []byte) diag.Diagnostics
+}
+
+// Load returns a value of the private state, or the zero value if the key is absent.
+func Load[T any](ctx context.Context, private PrivateState, key string) (value T) {
+	text, _ := private.GetKey(ctx, key)
+	_ = json.Unmarshal(text, &value) // an absent key has no text
+	return value
+}
+
+// StoreList stores a list in the private state. An empty list removes the key.
+func StoreList[T any](ctx context.Context, private PrivateState, key string, list []T, diags *diag.Diagnostics) {
+	var text []byte
+	if len(list) > 0 {
+		text, _ = json.Marshal(list) // the callers' types always encode
+	}
+	diags.Append(private.SetKey(ctx, key, text)...)
+}
+
+// SetFlag stores true in the private state, or removes the key.
+func SetFlag(ctx context.Context, private PrivateState, key string, isSet bool, diags *diag.Diagnostics) {
+	var text []byte
+	if isSet {
+		text = []byte("true")
+	}
+	diags.Append(private.SetKey(ctx, key, text)...)
+}
+
+// HasFlag reports whether the private state has true under a key.
+func HasFlag(ctx context.Context, private PrivateState, key string) bool {
+	return Load[bool](ctx, private, key)
 }
 
 // StoreDeleteAnyway stores the configured delete_non_empty in the private state. The Delete of a replacement would
@@ -70,15 +101,13 @@ func NoteImported(ctx context.Context, isImport bool, resp *resource.ReadRespons
 
 // IsImporting reports whether this run imports the resource.
 func IsImporting(ctx context.Context, private PrivateState) bool {
-	value, _ := private.GetKey(ctx, importingKey)
-	return string(value) == "true"
+	return HasFlag(ctx, private, importingKey)
 }
 
 // WasImported reports whether the resource has not been updated since its import. Its state then describes the broker,
 // and may have more than any configuration had.
 func WasImported(ctx context.Context, private PrivateState) bool {
-	value, _ := private.GetKey(ctx, importedKey)
-	return string(value) == "true"
+	return HasFlag(ctx, private, importedKey)
 }
 
 // SaveUpdate makes an update's plan the new state, which ends [WasImported].

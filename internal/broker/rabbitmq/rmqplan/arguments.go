@@ -125,12 +125,3 @@ func commonArgument(queues []rmqtopology.Queue, liveArgs map[string]map[string]s
 	}
 	return commonValue
 }
-
-// DescribeComparison describes how a live queue differs from want. subject starts the sentence.
-func DescribeComparison(subject string, want rmqtopology.Queue, liveArgs map[string]string, ignore []string) string {
-	differences := QueueDifferences(want, liveArgs, ignore)
-	if len(differences) == 0 {
-		return subject + " match the configuration."
-	}
-	return subject + " differ from the configuration:\n" + DescribeDifferences(differences)
-}

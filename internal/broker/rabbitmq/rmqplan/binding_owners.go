@@ -15,13 +15,14 @@ const bindingType = "redeliver_rabbitmq_binding"
 
 // OwnBinding has the facts about the plan of a binding resource. A zero value finds nothing.
 type OwnBinding struct {
-	Existing
+	VHost   string
 	Binding rmqtopology.Binding
 	BindingFacts
 	Conflict Conflict
 
-	// Exists is true if the plan creates the binding, the broker has it, and no resource does.
-	Exists bool
+	// Existing is set if the plan creates the binding, and no resource has it. For IsPlan, see [Existing.Check].
+	Existing Existing
+	IsPlan   bool
 	// IsRemovedByQueue is true if the resource keeps its binding, and a queue's resource removes it.
 	IsRemovedByQueue bool
 	// HandoverUsage says how the queue is in use, if another resource gives the binding up to this one.
@@ -38,7 +39,7 @@ func (o OwnBinding) Judge() Findings {
 		o.Check(o.VHost),
 		checkRemovedByQueue(o.VHost, b, o.IsRemovedByQueue),
 		checkHandover(o.VHost, o.HandoverUsage, b),
-		o.checkBinding(b).When(o.Exists),
+		o.Existing.Check(o.IsPlan),
 		checkRebind(o.VHost, cmp.Or(o.OldDestination, b.Destination), b.Destination),
 	)
 }

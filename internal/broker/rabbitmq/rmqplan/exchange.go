@@ -12,14 +12,14 @@ import (
 
 // OwnExchange has the facts about the plan of an exchange resource. A zero value finds nothing.
 type OwnExchange struct {
-	Existing
-	// Name and Settings describe the planned exchange. Arguments are set if the plan declares it.
-	Name, Settings string
-	Arguments      topology.Arguments
-	Conflict       Conflict
+	// Settings describes the planned exchange. Arguments are set if the plan declares it.
+	VHost, Name, Settings string
+	Arguments             topology.Arguments
+	Conflict              Conflict
 
-	// LiveSettings is set if the plan creates the exchange, the broker has it, and no resource does.
-	LiveSettings string
+	// Existing is set if the plan creates the exchange, and no resource has it. For IsPlan, see [Existing.Check].
+	Existing Existing
+	IsPlan   bool
 	// Replaces is true if the plan deletes the old exchange before it declares the new one.
 	Replaces bool
 	Trial    Tried
@@ -46,7 +46,7 @@ func (o OwnExchange) Judge() Findings {
 		checkSpelling(o.Name, rmqtopology.ExchangeMisspellings(o.Arguments)),
 		rejected.When(o.Trial.Refusal != ""),
 		o.Trial.checkForbidden("exchange", o.VHost, o.Name, o.Replaces),
-		o.checkExchange(o.Name, o.LiveSettings, o.Settings).When(o.LiveSettings != ""),
+		o.Existing.Check(o.IsPlan),
 	)
 	if found.Refuses() {
 		return found

@@ -1,52 +1,93 @@
 package rmqplan
 
 import (
+	"cmp"
 	"fmt"
+	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// Existing describes a resource that is about to create an exchange or a binding that the broker already has.
+// Existing is a queue, exchange or binding that a resource is about to create, and that the broker already has. A plan
+// and an apply both check it.
 type Existing struct {
-	VHost string
-	// Adopt is the value of adopt_existing. For IsPlan, see [RefuseExisting].
-	Adopt, IsPlan bool
-	// ImportBlock is the code that imports the resource.
+	// Object names it, as in `Queue "orders"`. It is "" if the broker does not have it.
+	Object string
+	// Comparison describes it in sentences. Mismatch says what to do if it differs from the configuration, or is "".
+	Comparison, Mismatch string
+	// Adopt is the value of adopt_existing. ImportBlock is the code that imports the resource.
+	Adopt       bool
 	ImportBlock string
 }
 
-func (e Existing) refuse(summary, detail string) topology.Finding {
-	return RefuseExisting(e.IsPlan, summary, fmt.Sprintf("%s\nTo manage it, import it:\n%s\nor set "+
-		"adopt_existing = true. %s", detail, e.ImportBlock, otherCauses))
+// OfQueues returns the object for those of the queues that have live arguments.
+func (e Existing) OfQueues(
+	vhost string, queues []rmqtopology.Queue, liveArgs map[string]map[string]string, ignore []string,
+) Existing {
+	var comparisons []string
+	for _, q := range queues {
+		if liveArgs[q.Name] == nil {
+			continue
+		}
+		e.Object = cmp.Or(e.Object, fmt.Sprintf("Queue %q", q.Name))
+
+		comparison := "match the configuration."
+		if differences := QueueDifferences(q, liveArgs[q.Name], ignore); len(differences) > 0 {
+			comparison = "differ from the configuration:\n" + DescribeDifferences(differences)
+			e.Mismatch = "Accept a difference with ignore_arguments, or import the queue to replace it:\n" + e.ImportBlock
+		}
+		comparisons = append(comparisons, fmt.Sprintf("The arguments of queue %q %s", q.Name, comparison))
+	}
+
+	e.Comparison = fmt.Sprintf("It is in vhost %q.\n%s", vhost, strings.Join(comparisons, "\n"))
+	return e
 }
 
-// checkExchange refuses the exchange unless it can be adopted. live and want describe its settings.
-func (e Existing) checkExchange(name, live, want string) topology.Finding {
+// OfExchange returns the object for an exchange. live and want describe its settings.
+func (e Existing) OfExchange(vhost, name, live, want string) Existing {
+	e.Object = fmt.Sprintf("Exchange %q", name)
+	e.Comparison = fmt.Sprintf("In vhost %q it is %s, and the configuration says %s.", vhost, live, want)
+	if live != want {
+		e.Mismatch = "Change the configuration to match, or delete the exchange."
+	}
+	return e
+}
+
+// OfBinding returns the object for a binding.
+func (e Existing) OfBinding(vhost string, b rmqtopology.Binding) Existing {
+	e.Object = fmt.Sprintf("Binding from exchange %q to %q", b.Source, b.Destination)
+	e.Comparison = fmt.Sprintf("In vhost %q it has the routing key %q and the arguments %s. It may belong to a topic's "+
+		"bindings, or to another resource.", vhost, b.RoutingKey, topology.CanonicalJSON(b.Arguments))
+	return e
+}
+
+// Check refuses the create unless it can adopt the object. It only warns unless Terraform is certainly running a plan.
+// An apply plans its creates again, and with create_before_destroy the old object still exists then. An error would
+// keep Terraform from restoring that object to the state.
+func (e Existing) Check(isCertain bool) Findings {
+	var found topology.Finding
 	switch {
+	case e.Object == "":
+		return nil
 	case !e.Adopt:
-		return e.refuse(fmt.Sprintf("Exchange %q already exists", name), fmt.Sprintf("In vhost %q it is %s, and the "+
-			"configuration says %s. An operator, an application or another resource may have created it.",
-			e.VHost, live, want))
-	case live != want:
-		return RefuseExisting(e.IsPlan, fmt.Sprintf("Exchange %q exists and cannot be adopted", name),
-			fmt.Sprintf("In vhost %q it is %s, but the configuration says %s. RabbitMQ cannot change an exchange. "+
-				"Change the configuration to match, or delete the exchange.", e.VHost, live, want))
+		found = newRefusal(e.Object+" already exists", fmt.Sprintf("%s\nTo manage it, import it:\n%s\nor set "+
+			"adopt_existing = true. If only the resource's address changed, add a moved block. If another configuration "+
+			"manages it, first run terraform state rm there. The troubleshooting guide has the other causes, such as "+
+			"create_before_destroy.", e.Comparison, e.ImportBlock))
+	case e.Mismatch != "":
+		found = newRefusal(e.Object+" exists and cannot be adopted",
+			e.Comparison+"\nRabbitMQ cannot change these settings. "+e.Mismatch)
+	default:
+		return Findings{newWarning(e.Object+" exists and is adopted", e.Comparison+"\nadopt_existing is true, so apply "+
+			"takes it over as it is, and creates any missing objects.")}
 	}
-	return newWarning(fmt.Sprintf("Exchange %q exists and is adopted", name),
-		fmt.Sprintf("adopt_existing is true, so apply takes over exchange %q in vhost %q with its bindings.", name, e.VHost))
-}
 
-// checkBinding refuses the binding unless it is adopted.
-func (e Existing) checkBinding(b rmqtopology.Binding) topology.Finding {
-	text := fmt.Sprintf("In vhost %q there is a binding with routing key %q and arguments %s. ", e.VHost, b.RoutingKey,
-		topology.CanonicalJSON(b.Arguments))
-	if e.Adopt {
-		return newWarning(fmt.Sprintf("Binding from exchange %q to %q exists and is adopted", b.Source, b.Destination),
-			text+"adopt_existing is true, so apply takes it over.")
+	if !isCertain {
+		found.Severity = topology.SeverityWarning
+		found.Fix = "Apply refuses to create it."
 	}
-	return e.refuse(fmt.Sprintf("Binding from exchange %q to %q already exists", b.Source, b.Destination),
-		text+"It may belong to a topic's bindings, or to another resource.")
+	return Findings{found}
 }
 
 // Import is the part of an [Edit] that guards a queue in its first update after an import. A difference is then usually
@@ -79,32 +120,3 @@ func (e *Edit) checkImport(f ChangeFacts) Findings {
 		`"migrate". To replace it, set adopt_existing = true.`
 	return Findings{found.At("arguments")}
 }
-
-// Takeover says whether a create may take over a queue that exists, and what to advise if not.
-type Takeover struct {
-	VHost string
-	// Adopt takes over a queue that differs only in the arguments that Ignore lists.
-	Adopt  bool
-	Ignore []string
-	// Cause says who may have created the queue. ImportBlock is the Terraform code that imports it.
-	Cause, ImportBlock string
-}
-
-// Refuse returns an error unless the create may take over the queue.
-func (t Takeover) Refuse(q rmqtopology.Queue, liveArgs map[string]string) error {
-	if !t.Adopt {
-		return fmt.Errorf("queue %q in vhost %q already exists, so it was not created.\n%s\n%s\nTo manage it, import "+
-			"it:\n%s\nor set adopt_existing = true", q.Name, t.VHost,
-			DescribeComparison("Its arguments", q, liveArgs, t.Ignore), t.Cause, t.ImportBlock)
-	}
-	if differences := QueueDifferences(q, liveArgs, t.Ignore); len(differences) > 0 {
-		return fmt.Errorf("queue %q in vhost %q exists and cannot be adopted, because RabbitMQ cannot change a queue's "+
-			"arguments:\n%s\nAccept a difference with ignore_arguments, or import the queue to replace it:\n%s",
-			q.Name, t.VHost, DescribeDifferences(differences), t.ImportBlock)
-	}
-	return nil
-}
-
-// otherCauses ends the refusal of an object that exists, or that two resources have.
-const otherCauses = "If only the resource's address changed, add a moved block. The troubleshooting guide has the " +
-	"other causes, such as create_before_destroy and a shifted count."

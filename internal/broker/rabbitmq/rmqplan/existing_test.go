@@ -9,19 +9,26 @@ import (
 
 func TestExistingAndUsedObjects(t *testing.T) {
 	t.Parallel()
-	plan, adopts := Existing{IsPlan: true, ImportBlock: "import {}"}, Existing{IsPlan: true, Adopt: true}
+	creates, adopts := Existing{ImportBlock: "import {}"}, Existing{Adopt: true}
 	b := rmqtopology.Binding{Source: "e", Destination: "q"}
-	for want, found := range map[string]topology.Finding{
-		`Error: Exchange "e" already exists|it is a, and|import {}`: plan.checkExchange("e", "a", "a"),
-		`Warning: Exchange "e" already exists|Apply refuses`:        Existing{}.checkExchange("e", "a", "a"),
-		`Error: Exchange "e" exists and cannot be adopted|says b`:   adopts.checkExchange("e", "a", "b"),
-		`Warning: Exchange "e" exists and is adopted`:               adopts.checkExchange("e", "a", "a"),
-		`Error: Binding from exchange "e" to "q" already|import {}`: plan.checkBinding(b),
-		`Warning: Binding from exchange "e" to "q" exists and is`:   adopts.checkBinding(b),
-		`Error: Exchange "e" is still used|user|-target`:            CheckUsedExchange("/", "e", "user", false)[0],
-		`Warning: Exchange "e" is still used|left on the broker`:    CheckUsedExchange("/", "e", "user", true)[0],
+
+	queues := []rmqtopology.Queue{quorum(topology.Arguments{})}
+	limited := map[string]map[string]string{"q": quorum(topology.Arguments{"x-max-length": int64(5)}).Arguments.Canonical()}
+
+	for want, found := range map[string]Findings{
+		`Error: Exchange "e" already exists|it is a, and|import {}`:  creates.OfExchange("/", "e", "a", "a").Check(true),
+		`Warning: Exchange "e" already exists|Apply refuses`:         creates.OfExchange("/", "e", "a", "a").Check(false),
+		`Error: Exchange "e" exists and cannot be adopted|says b`:    adopts.OfExchange("/", "e", "a", "b").Check(true),
+		`Warning: Exchange "e" exists and is adopted`:                adopts.OfExchange("/", "e", "a", "a").Check(true),
+		`Error: Binding from exchange "e" to "q" already|import {}`:  creates.OfBinding("/", b).Check(true),
+		`Warning: Binding from exchange "e" to "q" exists and is`:    adopts.OfBinding("/", b).Check(true),
+		`Error: Queue "q" exists and cannot be adopted|x-max-length`: adopts.OfQueues("/", queues, limited, nil).Check(true),
+		`Warning: Queue "q" exists and is adopted`:                   adopts.OfQueues("/", queues, limited, []string{"x-max-length"}).Check(true),
+		"": creates.OfQueues("/", queues, nil, nil).Check(true),
+		`Error: Exchange "e" is still used|user|-target`:         CheckUsedExchange("/", "e", "user", false),
+		`Warning: Exchange "e" is still used|left on the broker`: CheckUsedExchange("/", "e", "user", true),
 	} {
-		expect(t, "object", Findings{found}, want)
+		expect(t, "object", found, want)
 	}
 }
 

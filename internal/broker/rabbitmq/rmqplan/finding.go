@@ -1,6 +1,7 @@
 package rmqplan
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -19,6 +20,14 @@ type Findings []topology.Finding
 // Refuses reports whether any finding refuses the plan.
 func (fs Findings) Refuses() bool {
 	return slices.ContainsFunc(fs, topology.Finding.Refuses)
+}
+
+// Err returns the first refusal as the error of an apply, or nil.
+func (fs Findings) Err() error {
+	if i := slices.IndexFunc(fs, topology.Finding.Refuses); i >= 0 {
+		return errors.New(fs[i].Title + ". " + fs[i].String())
+	}
+	return nil
 }
 
 // Unacknowledged returns the findings that acknowledge_warnings does not list.
@@ -107,16 +116,6 @@ func hazards(judged []topology.Finding) Findings {
 		found[i].IsHazard = true
 	}
 	return found
-}
-
-// RefuseExisting refuses to create an object that exists. It only warns unless Terraform is certainly running a plan.
-// An apply plans its creates again, and with create_before_destroy the old object still exists then. An error would
-// keep Terraform from restoring that object to the state.
-func RefuseExisting(isPlan bool, summary, detail string) topology.Finding {
-	if isPlan {
-		return newRefusal(summary, detail)
-	}
-	return newWarning(summary, detail+"\nApply refuses to create it.")
 }
 
 // The values of acknowledge_warnings that the checks know.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -132,36 +131,16 @@ func (r Resource) checkTrial(f Facts) Findings {
 
 // checkExisting reports queues that the plan creates but that already exist.
 func (r Resource) checkExisting(f Facts) Findings {
-	var names, texts []string
-	hasDifferences := false
-	for _, q := range r.Objects.Queues {
+	liveArgs := map[string]map[string]string{}
+	for name, live := range f.Queues.Value {
 		// A queue in the state is managed by this resource, or by another that may be destroyed first.
-		if live, found := f.Queues.Value[q.Name]; found && r.isNew(q) && !live.InState {
-			names = append(names, q.Name)
-			subject := fmt.Sprintf("The arguments of queue %q", q.Name)
-			texts = append(texts, DescribeComparison(subject, q, live.Arguments, r.Ignore))
-			hasDifferences = hasDifferences || len(QueueDifferences(q, live.Arguments, r.Ignore)) > 0
+		if r.StateArguments[name] == nil && !live.InState && !r.IsReplacementCreate {
+			liveArgs[name] = live.Arguments
 		}
 	}
-	isPlan := r.Exists || f.Refreshed
-	switch {
-	case len(names) == 0 || r.IsReplacementCreate:
-		return nil
-	case !r.Adopt:
-		return Findings{RefuseExisting(isPlan, fmt.Sprintf("Queue %q already exists", names[0]),
-			fmt.Sprintf("This plan creates it in vhost %q.\n%s\nTo manage it, import it:\n%s\nor set adopt_existing = true. "+
-				"If another configuration manages it, first run terraform state rm there for the topic and its queues. %s",
-				r.VHost, strings.Join(texts, "\n"), r.ImportBlock, otherCauses))}
-	case hasDifferences:
-		return Findings{RefuseExisting(isPlan, fmt.Sprintf("Queue %q exists and cannot be adopted", names[0]),
-			fmt.Sprintf("The queue in vhost %q has different arguments, and RabbitMQ cannot change them.\n%s\nAccept a "+
-				"difference with ignore_arguments, or import the queue to replace it:\n%s",
-				r.VHost, strings.Join(texts, "\n"), r.ImportBlock))}
-	default:
-		return Findings{newWarning(fmt.Sprintf("Queue %q exists and is adopted", names[0]),
-			fmt.Sprintf("adopt_existing is true, so apply takes over %s in vhost %q, with existing messages, bindings and "+
-				"consumers, and creates any missing objects.", topology.QuotedList(names), r.VHost))}
-	}
+
+	existing := Existing{Adopt: r.Adopt, ImportBlock: r.ImportBlock}
+	return existing.OfQueues(r.VHost, r.Objects.Queues, liveArgs, r.Ignore).Check(r.Exists || f.Refreshed)
 }
 
 // checkExchanges refuses to start using an exchange that exists with another type or other properties.

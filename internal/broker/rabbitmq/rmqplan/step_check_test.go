@@ -80,17 +80,3 @@ func TestPermissionRules(t *testing.T) {
 		expect(t, fmt.Sprint("case ", i), test.found, test.want)
 	}
 }
-
-func TestTakeover(t *testing.T) {
-	t.Parallel()
-	q, limited := quorum(topology.Arguments{}), quorum(topology.Arguments{"x-max-length": int64(5)})
-	for want, err := range map[string]error{
-		"already exists":    Takeover{}.Refuse(q, q.Arguments.Canonical()),
-		"cannot be adopted": Takeover{Adopt: true}.Refuse(q, limited.Arguments.Canonical()),
-		"<nil>":             Takeover{Adopt: true, Ignore: []string{"x-max-length"}}.Refuse(q, limited.Arguments.Canonical()),
-	} {
-		if !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("%v, want %s", err, want)
-		}
-	}
-}

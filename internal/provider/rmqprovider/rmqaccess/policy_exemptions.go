@@ -2,7 +2,6 @@ package rmqaccess
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -57,22 +56,16 @@ func (e *exemptions) byKey() map[string]*[]string {
 
 func (e *exemptions) store(ctx context.Context, private tfutil.PrivateState, diags *diag.Diagnostics) {
 	for key, queues := range e.byKey() {
-		text, _ := json.Marshal(queues) // strings always encode
-		diags.Append(private.SetKey(ctx, key, text)...)
+		tfutil.StoreList(ctx, private, key, *queues, diags)
 	}
-
-	text, _ := json.Marshal(e.guarded)
-	diags.Append(private.SetKey(ctx, guardedQueuesKey, text)...)
+	tfutil.StoreList(ctx, private, guardedQueuesKey, e.guarded, diags)
 }
 
 func loadExemptions(ctx context.Context, private tfutil.PrivateState) (e exemptions) {
 	for key, queues := range e.byKey() {
-		text, _ := private.GetKey(ctx, key)
-		_ = json.Unmarshal(text, queues) // without the key, no queue is exempt
+		*queues = tfutil.Load[[]string](ctx, private, key)
 	}
-
-	text, _ := private.GetKey(ctx, guardedQueuesKey)
-	_ = json.Unmarshal(text, &e.guarded)
+	e.guarded = tfutil.Load[[]rmqchange.Object](ctx, private, guardedQueuesKey)
 	return e
 }
 

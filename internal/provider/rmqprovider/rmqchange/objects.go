@@ -24,13 +24,11 @@ const RollbackTimeout = 60 * time.Second
 type CreateRequest struct {
 	VHost   string
 	Objects rmqtopology.Objects
-	// Adopt takes over existing queues that differ only in ignored arguments.
-	Adopt bool
+	// Existing says whether to take over existing queues that differ only in ignored arguments.
+	rmqplan.Existing
 	// Merge copies other matching policies into the queues' own policies.
 	Merge  bool
 	Ignore []string
-	// ResourceType and ImportID are for the import block in an error.
-	ResourceType, ImportID string
 	// Diags receives warnings.
 	Diags *diag.Diagnostics
 }
@@ -113,14 +111,13 @@ func (c *creation) findMissing(ctx context.Context) error {
 			c.missingQueues = append(c.missingQueues, q)
 			continue
 		}
-		takeover := rmqplan.Takeover{
-			VHost: c.VHost, Adopt: c.Adopt, Ignore: c.Ignore, Cause: tfutil.ExistsCause,
-			ImportBlock: tfutil.ImportBlock(c.ResourceType, c.ImportID),
+		if c.rt.WasCreated(QueueObject(c.VHost, q.Name).Key()) && !c.Adopt {
+			return fmt.Errorf("queue %q in vhost %q already exists. This apply created it for another resource with the "+
+				"same name. Rename or remove one of them", q.Name, c.VHost)
 		}
-		if c.rt.WasCreated(QueueObject(c.VHost, q.Name).Key()) {
-			takeover.Cause = "This apply created it for another resource with the same name. Rename or remove one of them."
-		}
-		if err := takeover.Refuse(q, StateArguments(*live[i])); err != nil {
+
+		liveArgs := map[string]map[string]string{q.Name: StateArguments(*live[i])}
+		if err := c.OfQueues(c.VHost, c.Objects.Queues, liveArgs, c.Ignore).Check(true).Err(); err != nil {
 			return err
 		}
 		if err := c.admin.RequireLeaders(ctx, c.VHost, q.Name); err != nil {

@@ -2,7 +2,6 @@ package rmqchange
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -52,12 +51,11 @@ func (rt *Runtime) CheckReset(ctx context.Context, w PolicyWrite, diags *diag.Di
 			risks = append(risks, topology.Sentence(fmt.Errorf("%s, and %s", depths[0], risk)))
 		}
 	}
-	found := rmqplan.CheckReset(w.VHost, w.Old, resets, risks, w.AcceptsDeletes)
-	if found.Refuses() {
-		return errors.New(found.Title + ". " + found.String())
+	found := rmqplan.Findings{rmqplan.CheckReset(w.VHost, w.Old, resets, risks, w.AcceptsDeletes)}
+	if !found.Refuses() {
+		rt.Write(diags, found)
 	}
-	rt.Write(diags, rmqplan.Findings{found})
-	return nil
+	return found.Err()
 }
 
 // tightenings returns the queues whose limits a write lowers.
