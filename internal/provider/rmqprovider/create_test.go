@@ -39,8 +39,8 @@ resource "redeliver_rabbitmq_binding" "orders" {
 	out = c.ApplyFails()
 	// Equal: the import command, and what may have caused it.
 	tftest.Expect(t, out, "Could not create the topic", `Queue "orders" already exists`, "match the configuration",
-		"An operator, an application or an interrupted apply may have created it. If the resource has create_before_destroy, or inherits it", "import { to = redeliver_rabbitmq_topic.NAME",
-		fmt.Sprintf(`id = "%s/orders?convention=shove"`, b.vhost), "or set adopt_existing = true")
+		"import { to = redeliver_rabbitmq_topic.NAME",
+		fmt.Sprintf(`id = "%s/orders?convention=shove"`, b.vhost), "or set adopt_existing = true", "create_before_destroy")
 	// Different: what differs as well, and no tier is made.
 	tftest.Expect(t, out, "Could not create the hold ladder", `Queue "orders-hold-30s"`, "already exists", "differ from the configuration",
 		"x-dead-letter-routing-key is not set on the broker", "x-message-ttl is 31000 on the broker",
@@ -145,7 +145,7 @@ resource "redeliver_rabbitmq_exchange" "shop" {
   adopt_existing  = true
 }
 `)
-	tftest.Expect(t, c.ApplyFails(), `it is topic, durable, auto-delete, with {"a":"1"} and the configuration says topic, durable, internal, with {"a":1}`)
+	tftest.Expect(t, c.ApplyFails(), `it is topic, durable, auto-delete, with {"a":"1"}, and the configuration says topic, durable, internal, with {"a":1}`)
 }
 
 // TestCreateThatFailsRemovesWhatItMade fails on a binding, the last thing that is made.

@@ -32,7 +32,7 @@ resource "redeliver_rabbitmq_hold_ladder" "orders" {
 	c.Configure(ladder("sales"))
 	out := c.Plan()
 
-	tftest.Expect(t, out, `"orders-hold-5s" moves to "sales-hold-5s"`, `"orders-hold-120s" moves to "sales-hold-120s"`)
+	tftest.Expect(t, out, `"orders-hold-120s" moves to "sales-hold-120s"`, `"orders-hold-5s" moves to "sales-hold-5s"`)
 	if warnings := strings.Count(out, "Warning:"); warnings != 1 || strings.Contains(out, "more similar warning") {
 		t.Errorf("the plan has more than one warning:\n%s", out)
 	}

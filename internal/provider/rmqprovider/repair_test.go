@@ -177,7 +177,7 @@ func TestExclusiveQueueIsRepairedOnceItsClientIsGone(t *testing.T) {
 	testkit.Must(t, err)
 
 	out := c.PlanFails()
-	tftest.Expect(t, out, "was changed outside Terraform", "is exclusive")
+	tftest.Expect(t, out, "is exclusive", "was changed outside Terraform", "6 more differences")
 	tftest.ExpectNot(t, out, "messages are moved")
 
 	testkit.Must(t, conn.Close())

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/findings"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -103,7 +104,7 @@ func (c Change) explain(s Step, consumers Consumers) Findings {
 
 		title := fmt.Sprintf("A %s moves to another name", s.Role.Text())
 		found := newWarning(topology.Title(title, backlog.Title, consequence), moves)
-		found.Cause = topology.Sentences("All its bindings move with it, including those of other configurations.",
+		found.Cause = topology.Sentences("The bindings move too, including those of other configurations.",
 			backlog.Effect, end)
 		return Findings{found}
 	}
@@ -148,16 +149,22 @@ func (c Change) backlog(s Step, changes []topology.Finding) rmqtopology.Backlog 
 	}
 }
 
-// explainRefusedRepair adds the drift that a refused change would have repaired to its first refusal, because a plan
-// that fails shows no difference.
+// explainRefusedRepair adds the worst of the drift that a refused change would have repaired to its first refusal,
+// because a plan that fails shows no difference.
 func (e *Edit) explainRefusedRepair(found Findings, f ChangeFacts) Findings {
+	const maxListed = 2
 	refusal := slices.IndexFunc(found, topology.Finding.Refuses)
-	if refusal < 0 {
-		return found
-	}
 
 	for _, s := range f.Steps {
-		if drift := e.Change.drift(s.Queue()); s.Kind == Update && len(drift) > 0 {
+		if refusal < 0 || s.Kind != Update {
+			continue
+		}
+
+		drift := findings.WorstFirst(e.Change.drift(s.Queue()))
+		if unlisted := len(drift) - maxListed; unlisted > 1 {
+			drift = append(drift[:maxListed], newWarning("", fmt.Sprintf("It has %d more differences.", unlisted)))
+		}
+		if len(drift) > 0 {
 			found[refusal].Fix = topology.Sentences(found[refusal].Fix, fmt.Sprintf(
 				"Queue %q was changed outside Terraform.\n%s\n%s", s.From, indented(drift), keepDriftAdvice))
 			break

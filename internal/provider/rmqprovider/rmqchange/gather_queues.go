@@ -92,8 +92,10 @@ func (g *QueueGatherer) try(ctx context.Context) bool {
 func (g *QueueGatherer) Verdict(found rmqplan.Findings) Verdict {
 	e, facts := g.edit, g.Facts
 
-	// The verdict is kept until the plan ends, so it must not hold a copy of all policies.
+	// The verdict is kept until the plan ends, so it must not hold a copy of all policies, or the request's context.
 	facts.Policies.Value = nil
+	facts.Routes = nil
+	facts.IsUnbound = nil
 
 	v := Verdict{Gaps: g.Gaps, Findings: found, Acknowledged: e.Acknowledged}
 	v.Open = func(ctx context.Context, g *Gatherer) rmqplan.Findings {
