@@ -87,7 +87,7 @@ func TestSettingsViaPolicyChangeInPlace(t *testing.T) {
 	c.Configure(config("delivery_limit = 77\n extra_arguments = { \"x-max-length\" = 1000 }"))
 	out := c.Apply()
 	tftest.Expect(t, out, `~ "delivery-limit" = "50" -> "77"`, `+ "max-length" = "1000"`,
-		"Warning: The policy of a work queue will change", `Policy "redeliver:orders" differs from the configuration`,
+		"Warning: The policy of a work queue will change", `Policy "redeliver:orders" gets new settings`,
 		"dead-letters a message after 77 redeliveries instead of 50",
 		"updates it in place",
 		"0 added, 1 changed, 0 destroyed")
