@@ -42,7 +42,8 @@ func TestImportConfigKafka(t *testing.T) {
 	cluster.Sync(t)
 	compacted := map[string]string{kafkatopology.CleanupPolicy: "compact"}
 	for name, configs := range map[string]map[string]string{
-		"jobs": nil, "jobs-dlq": nil, "mail": nil, "mail-retry-1000": nil, "mail-retry-2000": nil, "mail-dlt": nil,
+		"jobs": {kafkatopology.AgeLimit: "518400000"}, "jobs-dlq": nil,
+		"mail": nil, "mail-retry-1000": nil, "mail-retry-2000": nil, "mail-dlt": nil,
 		"sms": nil, "sms-retry": nil, "sms.DLT": nil, "state": compacted, "state-dlq": nil,
 		"lossy": nil, "lossy-dlq": compacted, "gone-dlt": nil, "logs": nil, "idle": nil,
 	} {
@@ -68,7 +69,8 @@ func TestImportConfigKafka(t *testing.T) {
 
 	b.run("import-config", "--kafka", "--name-prefix", prefix, "--convention", "spring").exits(0).says("3 topics in")
 	r := b.run("import-config", "--kafka", "--name-prefix", prefix).exits(0).says("8 topics in",
-		"it has no dead-letter queue", "no consumer group reads it", "cleanup.policy from compact to delete")
+		"it has no dead-letter queue", "no consumer group reads it", "cleanup.policy from compact to delete",
+		"stops MirrorMaker 2")
 	out := b.terraform("{}", r.out, "apply", "-auto-approve", "-no-color", "-input=false")
 	if !strings.Contains(out, "18 imported, 0 added") || !strings.Contains(out, "0 destroyed") {
 		t.Errorf("the apply does more than import:\n%s\n%s", out, r.out)

@@ -11,7 +11,7 @@ var kafkaLayout = layout{
 		{
 			kind: "Kafka topic", from: []string{"topic_settings"},
 			read: func(v value) objects { return byName(v.get("topic_settings")) },
-			diff: diffKafka, isMain: true, isMirror: true,
+			diff: diffKafka, isMain: true, isMirror: true, withdrawn: kafkatopology.AgeLimit,
 			deleted: missingKafkaTopic, removed: removedKafkaTopic,
 			destroyed: destroyedQueue("publishes fail, unless the broker creates topics automatically"),
 		},

@@ -11,7 +11,7 @@ var natsLayout = layout{
 		{
 			kind: "stream", from: []string{"stream", "stream_settings"},
 			read: func(v value) objects { return single(v.get("stream").text, v.get("stream_settings")) },
-			diff: diffNATS(natstopology.Stream), isMain: true, isMirror: true, choosesSettings: true,
+			diff: diffNATS(natstopology.Stream), isMain: true, isMirror: true, chosen: natstopology.Replicas,
 
 			deleted:   lostWith(natstopology.DeletedStreamEffect),
 			removed:   removedNATSStream,

@@ -16,24 +16,41 @@ type comparison struct {
 }
 
 func (r *resource) compare(p part, isEdited bool) comparison {
-	c := comparison{
-		part: p, r: r, applied: p.objectsIn(r.applied), live: p.objectsIn(r.live), planned: p.objectsIn(r.planned),
-		isUnknown: r.isUnplanned || p.isUnknownIn(r.planned),
-	}
-
-	isNamed := !slices.ContainsFunc(p.from, func(name string) bool { return r.planned.get(name).isUnknown })
-	if r.action == actionCreate && p.choosesSettings && isNamed && !r.isUnplanned {
-		c.planned = p.read(r.planned)
-		c.isUnknown = false
-	}
+	c := comparison{part: p, r: r, applied: p.objectsIn(r.applied), live: p.objectsIn(r.live)}
+	c.planned, c.isUnknown = r.plannedObjects(p)
 
 	// An update without an edit repairs drift, also if an earlier refresh has already saved that drift in the state.
 	isRepair := r.action == actionUpdate && !isEdited && !r.isImported && !r.get("manifest").isEdited()
 	isSaved := maps.EqualFunc(c.applied, c.live, maps.Equal)
 	if isRepair && isSaved && p.isMirror && !c.isUnknown {
-		c.applied = c.planned
+		c.applied = p.objectsIn(r.planned)
+	}
+
+	for name, applied := range c.applied {
+		if value := c.live[name][p.withdrawn]; value != "" && applied != nil && applied[p.withdrawn] == "" {
+			applied[p.withdrawn] = value
+		}
 	}
 	return c
+}
+
+// plannedObjects returns the planned objects of one kind. They are known even if a create leaves [part.chosen] to the
+// apply. A replacement then has the live value for it.
+func (r *resource) plannedObjects(p part) (planned objects, isUnknown bool) {
+	isUnknown = r.isUnplanned || p.isUnknownIn(r.planned)
+	creates := r.action == actionCreate || r.action == actionReplace
+	isNamed := !slices.ContainsFunc(p.from, func(name string) bool { return r.planned.get(name).isUnknown })
+	if !creates || p.chosen == "" || !isNamed || r.isUnplanned {
+		return p.objectsIn(r.planned), isUnknown
+	}
+
+	planned = p.read(r.planned)
+	for name, live := range p.objectsIn(r.live) {
+		if planned[name] != nil && planned[name][p.chosen] == "" {
+			planned[name][p.chosen] = live[p.chosen]
+		}
+	}
+	return planned, false
 }
 
 func (c comparison) drift() []Drift {

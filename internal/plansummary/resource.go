@@ -251,7 +251,8 @@ func (r *resource) keepsAName() bool {
 		main = r.parts[1]
 	}
 
-	live, planned := main.objectsIn(r.live), main.objectsIn(r.planned)
+	live := main.objectsIn(r.live)
+	planned, _ := r.plannedObjects(main)
 	return len(sortedKeys(live, planned)) < len(live)+len(planned)
 }
 

@@ -91,6 +91,8 @@ type part struct {
 	isMain bool
 	// isMirror says that the objects change only with an edit of the resource's other attributes, or by drift.
 	isMirror bool
+	// withdrawn names a setting that a refresh adds only so that the plan removes it. That is no drift.
+	withdrawn string
 	// omitsChanged says that the attribute lacks a changed object, as it lacks a deleted one.
 	omitsChanged bool
 	// isImplied reports whether the objects come and go with the main ones, which then is not worth a line.
@@ -98,8 +100,8 @@ type part struct {
 	// needsRecreate reports whether an update has to recreate an object with these differences.
 	needsRecreate func(*resource, []topology.Difference) bool
 
-	// choosesSettings says that a create leaves some settings to the apply. The object's name is known all the same.
-	choosesSettings bool
+	// chosen names a setting that a create may leave to the apply. The object's name is known all the same.
+	chosen string
 
 	// deleted and added are the effects of drift. Without an effect, that event is not drift.
 	deleted effect

@@ -69,16 +69,6 @@ func TestAudit(t *testing.T) {
 	f.run("audit --kafka --name-prefix @-dlq --ignore kafka-compacted", 0, "Checked 1 queue")
 }
 
-func TestAuditNotesAMissingAgeLimit(t *testing.T) {
-	f := setup(t)
-	f.run("audit --kafka", 0, `older than the retention of "@"`)
-
-	f.configure("@", kafkatopology.AgeLimit, "518400000")
-	if out := f.run("audit --kafka", 0); strings.Contains(out, kafkatopology.AgeLimit) {
-		t.Errorf("a topic with the limit gets a note:\n%s", out)
-	}
-}
-
 func TestAgeLimitAcceptsOldDeadLetters(t *testing.T) {
 	f := setup(t, func(s *kafkatopology.Spec) { s.ReplayTopic = new(false) })
 	f.configure("@", kafkatopology.AgeLimit, "518400000")

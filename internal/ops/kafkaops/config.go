@@ -177,6 +177,12 @@ func (w *configWriter) writeTopic(object string, t kafkadiscover.Topic, s kafkat
 		w.handledTopics[t.Replay], w.Adopted = true, append(w.Adopted, t.Replay)
 	}
 	writeTopicOptions(body, s.TopicOptions)
+	if limit := s.ExtraConfigs[kafkatopology.AgeLimit]; limit != "" {
+		configs := map[string]cty.Value{kafkatopology.AgeLimit: cty.StringVal(limit)}
+		body.SetAttributeValue("extra_configs", cty.MapVal(configs))
+		w.Note(t.WorkName(), "it refuses old timestamps, which stops MirrorMaker 2: remove %s from extra_configs "+
+			"unless you need it", kafkatopology.AgeLimit)
+	}
 	w.EndTopic(body, t.WorkName(), s.DeadLetterQueue, s.ParkedQueue, s.Retry)
 	if holdQueues != nil {
 		retry := map[string]cty.Value{"strategy": cty.StringVal(string(topology.Republish))}

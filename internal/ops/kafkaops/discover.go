@@ -77,7 +77,6 @@ func (b *Broker) AuditScope(ctx context.Context, _ string) (ops.Audit, error) {
 		}
 	}
 	notes := []string{"Kafka lists only the topics and groups that the user may describe."}
-	notes = append(notes, discovery.AuditNotes()...)
 
 	unreadable = slices.Compact(unreadable)
 	audit := ops.NewAudit(len(topics), findings, notes, ops.UnreadableNotes(unreadable))

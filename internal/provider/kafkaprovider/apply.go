@@ -30,9 +30,6 @@ func (rt *runtime) Write(ctx context.Context, client *kgo.Client, e edit, diags 
 		return false, err
 	}
 	written, err := kafkaadmin.Write(ctx, client, c.Change, report)
-	if written && c.SafeDefaults {
-		rt.keepSafeDefaults(ctx, e, diags)
-	}
 	if !written || e.Destroys {
 		return false, err
 	}

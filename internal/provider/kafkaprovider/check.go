@@ -15,6 +15,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/lifecycle"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
 // change describes the create, update or destroy of one resource, in a plan or an apply.
@@ -44,7 +45,6 @@ func (rt *runtime) changeOf(ctx context.Context, e edit) change {
 	role := e.Plan.Common().Role
 	c.FailureQueue = role == topology.RoleDeadLetter || role == topology.RoleParked
 	c.AcceptLoss, c.Applying, c.StartAtEnd = e.AcceptLoss, e.Applying, c.desired.startAtEnd
-	c.SafeDefaults = rt.hasSafeDefaults(ctx, e)
 	if s := c.desired.spec; s != nil {
 		c.Wait, c.Sequenced = s.Wait(), s.Sequenced
 	}
@@ -59,6 +59,12 @@ func (rt *runtime) changeOf(ctx context.Context, e edit) change {
 		oldState := e.State.desiredState(ctx, &diag.Diagnostics{})
 		c.From, c.Retired = oldState.Queues, tfutil.StringsOf(ctx, e.State.shared().Retired)
 		if oldState.spec != nil {
+			// A limit in the state counts as managed, so a plan without it removes it.
+			work := c.From.Topics[0]
+			if limit, isShown := liveSettings(ctx, e.State)[work.Topic][kafkatopology.AgeLimit]; isShown && !work.Existing {
+				work.Configs[kafkatopology.AgeLimit] = limit
+			}
+
 			c.FormerWait = oldState.spec.Wait()
 			groupAssumed, _ := e.Private.GetKey(ctx, groupAssumedKey)
 			c.GroupAssumed = string(groupAssumed) == "true"
@@ -116,10 +122,18 @@ func (rt *runtime) addReportDiagnostics(c change, report kafkaadmin.Report, diag
 		if s := c.desired.spec; s != nil && s.Topic == name {
 			advice = "If it belongs to another application, set existing = true. " + advice
 		}
-		diags.AddError(fmt.Sprintf("Topic %q already exists", name),
-			"This resource does not manage "+topology.QuotedList(report.ExistingTopics)+". "+tfutil.ExistsCause+"\n"+advice)
+		object(diags, topicKey(keyExists, name), diag.NewErrorDiagnostic(fmt.Sprintf("Topic %q already exists", name),
+			"This resource does not manage "+topology.QuotedList(report.ExistingTopics)+". "+tfutil.ExistsCause+"\n"+advice))
 	}
-	rt.ReportChange(c.name(), report.Consequences, c.AcceptLoss, !c.edit.Destroys, diags)
+
+	var conflicts, losses diag.Diagnostics
+	rt.RefuseConflicts(c.name(), report.Effects(topology.ChangeConflicts), &conflicts)
+	object(diags, topicKey(keyConflicts, c.name()), conflicts...)
+	rt.ReportLosses(c.name(), report.Consequences, c.AcceptLoss, !c.edit.Destroys, &losses)
+	object(diags, topicKey(keyAtRisk, c.name()), losses...)
+
+	lifecycle.Warn(fmt.Sprintf("Messages of topic %q may be delivered twice", c.name()),
+		report.Effects(topology.ChangeRepeats), diags)
 	lifecycle.Warn(fmt.Sprintf("The change affects the clients of topic %q", c.name()),
 		report.Effects(topology.ChangeAffectsClients), diags)
 	c.warnOfShortfalls(report, diags)

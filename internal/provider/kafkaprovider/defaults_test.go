@@ -3,8 +3,7 @@ package kafkaprovider_test
 import (
 	"context"
 	"errors"
-	"os"
-	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,9 +17,8 @@ import (
 )
 
 const (
-	replaceTopic = "-replace=redeliver_kafka_topic.a"
-	ageLimit     = "message.timestamp.before.max.ms"
-	noAgeLimit   = ageLimit + "=9223372036854775807"
+	ageLimit   = "message.timestamp.before.max.ms"
+	noAgeLimit = ageLimit + "=9223372036854775807"
 )
 
 func (w *workspace) hasReplicas(replicas int16, inSync string, names ...string) {
@@ -83,15 +81,19 @@ func TestNewTopicsSurviveTheLossOfABroker(t *testing.T) {
 	explicit.hasReplicas(3, "2", "@-hold-5s")
 	explicit.hasReplicas(3, "1", "@")
 
-	explicit.with(dlq(), ladder(`["5s"]`), lone()).Apply("-replace=redeliver_kafka_dead_letter_queue.a")
+	explicit.with(dlq(), ladder(`["5s"]`), lone()).Apply()
 	explicit.hasReplicas(1, "1", "@-dlq")
 	explicit.hasReplicas(3, "2", "@")
+	explicit.Apply("-replace=redeliver_kafka_dead_letter_queue.a")
+	explicit.hasReplicas(3, "2", "@-dlq")
 
+	// Each Kafka topic that an imported resource creates gets the defaults.
 	imported := newWorkspace(t, cluster)
-	imported.create("@-dlq", 1)
-	imported.with(dlq(), importing("dead_letter_queue", "@-dlq")).Apply()
-	imported.Apply("-replace=redeliver_kafka_dead_letter_queue.a")
-	imported.hasReplicas(1, "1", "@-dlq")
+	imported.create("@", 6)
+	imported.with(lone(), importing("topic", "@")).Apply()
+	imported.with(dlq(), topic()).Apply()
+	imported.hasReplicas(1, "1", "@")
+	imported.hasReplicas(3, "2", "@-replay")
 
 	// An imported topic keeps the safe value of a key that the configuration no longer has.
 	older := newWorkspace(t, cluster)
@@ -117,77 +119,72 @@ func TestNewTopicsSurviveTheLossOfABroker(t *testing.T) {
 	}
 }
 
-func TestNewTopicRefusesRecordsThatItWouldDelete(t *testing.T) {
+func TestTopicAcceptsOldTimestamps(t *testing.T) {
 	w := setup(t)
-	const old = 30 * topology.Day
-	w.with(dlq(), topic(), manifestOutput).Apply().Omits("Warning")
+	w.with(dlq(), topic()).Apply().Omits("Warning")
 	w.hasReplicas(1, "1", "@", "@-dlq")
-	w.hasConfigs("@-replay", noAgeLimit)
-	w.hasConfigs("@-dlq", noAgeLimit)
-	if backfill, recent := w.confirmed(60, old), w.confirmed(6, 5*topology.Day); backfill != 0 || recent != 6 {
-		t.Fatalf("Kafka confirms %d of 60 expired records, and %d of 6 recent ones", backfill, recent)
-	}
-
-	w.with(dlq(), topic(`retention = "40d"`), manifestOutput).Apply().Omits("Warning")
-	w.hasConfigs("@", ageLimit+"=3369600000")
-	w.converged()
-
-	w.with(dlq(), topic(`retention = "forever"`)).Apply()
 	w.hasConfigs("@", noAgeLimit)
-
-	w.with(dlq(), topic()).Apply()
-	w.hasConfigs("@", ageLimit+"=518400000")
-
-	w.with(dlq(), topic(`extra_configs = { "`+ageLimit+`" = "9223372036854775807" }`)).Apply()
-	if n := w.confirmed(6, old); n != 6 {
-		t.Errorf("without the limit, Kafka confirms %d of 6 old records", n)
+	if n := w.confirmed(6, 30*topology.Day); n != 6 {
+		t.Errorf("Kafka confirms %d of 6 old records", n)
 	}
-
-	w.with(dlq(), topic()).Apply()
-	w.hasConfigs("@", ageLimit+"=518400000")
-
-	// Another client's limit stays.
-	w.alter("@", ageLimit+"=3600000")
-	w.with(dlq(), topic(`retention = "8d"`)).Apply()
-	w.hasConfigs("@", ageLimit+"=3600000")
 }
 
-func TestOnlyANewResourceGetsTheAgeLimit(t *testing.T) {
+func TestWithdrawnAgeLimitIsRemoved(t *testing.T) {
+	const sixDays = ageLimit + "=518400000"
 	w := setup(t)
-	w.create("@", 6)
-	w.with(lone(), importing("topic", "@")).Apply()
+	w.with(dlq(), topic()).Apply()
+
+	w.alter("@", sixDays)
+	w.Apply().Says(ageLimit, `"518400000" -> null`, "0 added, 1 changed").Omits("Warning")
+	w.hasConfigs("@", noAgeLimit)
+	w.PlanIsEmpty()
+
+	// The same apply may change the retention from which the limit was computed.
+	w.alter("@", sixDays)
+	w.with(dlq(), topic(`retention = "8d"`)).Apply().Omits("Warning")
+	w.hasConfigs("@", noAgeLimit)
+
+	// Other values stay, and so does the value on another Kafka topic.
+	w.alter("@", sixDays)
+	w.with(dlq(`retention = "7d"`, "allow_message_loss = true"), lone(`retention = "8d"`, accept)).Apply()
+	w.alter("@-dlq", sixDays)
+	w.PlanIsEmpty()
+	w.hasConfigs("@", sixDays)
+}
+
+func TestConfiguredAgeLimitStays(t *testing.T) {
+	const sixDays = ageLimit + "=518400000"
+	w := setup(t)
+	w.with(lone()).Apply()
+	w.alter("@", sixDays)
+
+	w.with(lone(`extra_configs = { "` + ageLimit + `" = "518400000" }`)).Apply().Omits("Warning")
+	w.PlanIsEmpty()
+	w.hasConfigs("@", sixDays)
+
+	_, err := w.Try("state", "rm", "redeliver_kafka_topic.a")
+	w.Must(err)
+	w.with(lone(), importing("topic", "@")).Apply().Omits("Warning")
+	w.hasConfigs("@", noAgeLimit)
+}
+
+// The name is the one that users have acknowledged.
+func TestRefusedRepairHasAStableName(t *testing.T) {
+	w := setup(t)
 	w.with(lone(`retention = "1d"`)).Apply()
-	w.hasConfigs("@", noAgeLimit)
+	w.alter("@", "retention.ms=-1")
+	w.publish("@", 1, 2*topology.Day)
 
-	w.Run(true, "plan", replaceTopic, "-out=saved")
-	w.Run(true, "apply", "saved")
-	w.hasConfigs("@", noAgeLimit)
+	name := "kafka-unrepaired:messages-of-topic-" + strings.ToLower(w.prefix) + "-are-at-risk"
+	w.PlanIsEmpty().Says(name)
 
-	w.Run(true, "taint", "redeliver_kafka_topic.a")
-	w.Apply()
-	w.Run(true, "plan", replaceTopic, "-out=saved")
-	w.Run(true, "apply", "saved")
-	w.hasConfigs("@", ageLimit+"=43200000")
-
-	// The limit of an imported topic still follows its retention.
-	w.Must(os.Remove(filepath.Join(w.Dir, "terraform.tfstate")))
-	w.with(lone(`retention = "2d"`), importing("topic", "@")).Apply()
-	w.hasConfigs("@", ageLimit+"=86400000")
-}
-
-func TestVanishedTopicIsNew(t *testing.T) {
-	w := setup(t)
-	w.create("@", 6)
-	w.with(lone(), importing("topic", "@")).Apply()
-
-	_, err := w.adm.DeleteTopic(t.Context(), w.prefix)
+	w.create("@-Other", 1)
+	other := lone(`name = "@-Other"`, existing)
+	w.with(lone(`retention = "1d"`), strings.Replace(other, `"a"`, `"b"`, 1)).Apply()
+	_, err := w.adm.DeleteTopic(t.Context(), w.name("@-Other"))
 	w.Must(err)
 	w.cluster.Sync(t)
-	w.with(lone()).Apply()
-	w.hasConfigs("@", ageLimit+"=518400000")
-
-	w.with(lone(`retention = "8d"`)).Apply()
-	w.hasConfigs("@", ageLimit+"=604800000")
+	w.PlanIsEmpty().Says("kafka-unrepaired:topic-" + strings.ToLower(w.prefix) + "-other-does-not-exist")
 }
 
 func TestStartPositionOutlivesTheBrokersRetention(t *testing.T) {

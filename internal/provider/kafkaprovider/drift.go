@@ -80,10 +80,6 @@ func (rt *runtime) Refresh(
 	maps.Copy(rt.refreshedTopics, live)
 	rt.mu.Unlock()
 
-	if tfutil.IsImporting(ctx, private) && showsSafeDefaults(desired, live) {
-		diags.Append(private.SetKey(ctx, safeDefaultsKey, []byte("true"))...)
-	}
-
 	if desired.spec != nil {
 		rt.NoteInState(readerKey(desired.spec.Topic))
 	}
@@ -100,6 +96,11 @@ func (rt *runtime) Refresh(
 			if d.Key != kafkatopology.KeyReplicationFactor {
 				settings[q.Topic][d.Key] = d.Live
 			}
+		}
+
+		// The limit shows in the state, so that the plan removes it unless extra_configs has the key.
+		if isWorkTopic := desired.spec != nil && i == 0; isWorkTopic && t.HasWithdrawnAgeLimit() {
+			settings[q.Topic][kafkatopology.AgeLimit] = t.Configs[kafkatopology.AgeLimit]
 		}
 	}
 	m.TopicSettings = tfutil.NestedMap(settings)
@@ -139,7 +140,8 @@ func (rt *runtime) explainDrift(ctx context.Context, c change, willRepair bool, 
 
 		var drift lifecycle.Drift
 		for _, key := range slices.Sorted(maps.Keys(live[topic])) {
-			if want := planned[topic][key]; want == applied[topic][key] && want != live[topic][key] {
+			want, isManaged := applied[topic][key]
+			if isManaged && want == planned[topic][key] && want != live[topic][key] {
 				drift.Add("The Kafka topic", rt.refreshedTopics[topic].Difference(key, want, live[topic][key]))
 			}
 		}

@@ -35,7 +35,6 @@ func failureKind(role topology.Role, name string) kind {
 			Name: "topic", Description: "The topic's name, if the queue's name does not imply it.",
 		}),
 		Noun: role.Text(), Role: role, NewModel: func() model { return &failureModel{} },
-		Kept: keptAttributes(), Object: model.object,
 		Description: fmt.Sprintf("Manages a topic's %s on Apache Kafka: a Kafka topic that is never compacted. "+
 			"The topic's consumers copy the messages that %s to it.", role.Text(), lifecycle.FailureContents(role)),
 		Attributes: func(ctx context.Context) map[string]schema.Attribute {

@@ -135,13 +135,45 @@ func (c change) unrepairable(q topology.KafkaQueue, live kafkatopology.Topic) []
 	return hazards
 }
 
+// The keys of [kafkatopology.HazardUnrepaired] for a refused repair. Users acknowledge them, so they never change.
+// Each %s is a Kafka topic's name in lower case.
+const (
+	keyMissing   = "topic-%s-does-not-exist"
+	keyExists    = "topic-%s-already-exists"
+	keyConflicts = "topic-%s-cannot-be-changed-as-planned"
+	keyAtRisk    = "messages-of-topic-%s-are-at-risk"
+	keyUnchecked = "could-not-check-the-plan-against-kafka"
+)
+
+func topicKey(key, topic string) string { return fmt.Sprintf(key, strings.ToLower(topic)) }
+
+// objection is a reason to refuse a change, with the key that it has as a hazard.
+type objection struct {
+	diag.Diagnostic
+	key string
+}
+
+// Equal implements [diag.Diagnostic].
+func (o objection) Equal(other diag.Diagnostic) bool {
+	same, isObjection := other.(objection)
+	return isObjection && o.Diagnostic.Equal(same.Diagnostic)
+}
+
+// object adds diagnostics to the objections, under a key.
+func object(objections *diag.Diagnostics, key string, found ...diag.Diagnostic) {
+	for _, d := range found {
+		objections.Append(objection{d, key})
+	}
+}
+
 // refusedRepairs turns the errors that keep an apply from repairing drift into hazards.
 func refusedRepairs(objections diag.Diagnostics) []topology.Finding {
 	var hazards []topology.Finding
 	for _, d := range objections.Errors() {
+		o, _ := d.(objection) // without a key, only the whole rule acknowledges it
 		hazards = append(hazards, topology.Finding{
 			Rule:   kafkatopology.HazardUnrepaired,
-			Key:    strings.NewReplacer(`"`, "", " ", "-").Replace(strings.ToLower(d.Summary())),
+			Key:    o.key,
 			Title:  d.Summary(),
 			Effect: d.Detail() + " The plan leaves this resource unchanged.",
 		})

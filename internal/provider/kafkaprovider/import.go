@@ -149,6 +149,9 @@ func (m *topicModel) importFrom(ctx context.Context, client *kgo.Client, id tfut
 			"set existing = true", t.Name)
 	default:
 		m.importOptions(kafkatopology.Spec{Identity: ladder.Identity}.Queue(), t, 0)
+		if t.HasWithdrawnAgeLimit() { // as import-config writes it
+			m.ExtraConfigs = tfutil.StringMap(map[string]string{kafkatopology.AgeLimit: t.Configs[kafkatopology.AgeLimit]})
+		}
 	}
 	failureTopic := func(role topology.Role) types.String {
 		return tfutil.OptionalText(live[ladder.FailureTopic(role)].Name)

@@ -39,7 +39,6 @@ func ladderKind() kind {
 	return kind{
 		ResourceType: resourceIdentity("hold_ladder", "topic"), Noun: "hold ladder", Role: topology.RoleHold,
 		NewModel: func() model { return &ladderModel{} },
-		Kept:     keptAttributes(), Object: model.object,
 		Description: "Manages a topic's hold queues on Apache Kafka: one Kafka topic for each delay. Under the strategy " +
 			"`republish`, consumers copy a failed record there and read it when it is due.",
 		Attributes: func(ctx context.Context) map[string]schema.Attribute {

@@ -32,8 +32,6 @@ type (
 type model interface {
 	lifecycle.Modeler
 	shared() *queueModel
-	// object identifies the resource in a replacement. It is the same for a configuration and for its state.
-	object() types.String
 	// applyDefaults sets the defaults of a configuration, and the outputs that depend only on names. Other outputs become
 	// unknown.
 	applyDefaults(context.Context)
@@ -105,8 +103,8 @@ func withSharedAttributes(
 		},
 		"replication_factor": numberAttribute(math.MaxInt16,
 			"The number of replicas of a new Kafka topic; to change it later, reassign the partitions first. Defaults to "+
-				"the broker's default if that is above 1, and otherwise to the number of brokers, up to 3. "+
-				tfutil.KeptDescription),
+				"the broker's default if that is above 1, and otherwise to the number of brokers, up to 3. If it is not "+
+				"set, an existing Kafka topic keeps its replicas."),
 		// Like the numbers, it is computed so that a plan can keep drift whose repair would lose records.
 		"retention": schema.StringAttribute{Optional: true, Computed: true, MarkdownDescription: retentionDoc},
 		"max_message_bytes": numberAttribute(1<<30, fmt.Sprintf("The largest batch that the work topic accepts; give all "+
@@ -116,7 +114,7 @@ func withSharedAttributes(
 		"extra_configs": schema.MapAttribute{
 			Optional: true, ElementType: types.StringType, Validators: []validator.Map{mapvalidator.NoNullValues()},
 			MarkdownDescription: "Further topic configs, such as `min.insync.replicas`, which override " +
-				"[a new resource's defaults](../guides/kafka.md#durability). Removing a key restores its default. Configs " +
+				"[the defaults](../guides/kafka.md#durability). Removing a key restores its default. Configs " +
 				"that the resource never set are left alone.",
 		},
 		"topic_settings": schema.MapAttribute{

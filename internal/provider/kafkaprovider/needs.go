@@ -55,12 +55,16 @@ func (rt *runtime) requireTopic(ctx context.Context, c change, name string, obje
 				rt.WarnOfMissingStore(name, diags)
 				return
 			}
-			diags.AddError(fmt.Sprintf("Topic %q does not exist", name), c.deletionEffect(name)+
-				"Create the Kafka topic first, correct name, or remove existing. If another provider creates it, "+
-				"apply that first.")
+			c.objectToMissing(name, "Create the Kafka topic first, correct name, or remove existing. "+
+				"If another provider creates it, apply that first.", diags)
 		},
 		AsHazards: refusedRepairs,
 	}, objections)
+}
+
+func (c change) objectToMissing(name, advice string, objections *diag.Diagnostics) {
+	refusal := diag.NewErrorDiagnostic(fmt.Sprintf("Topic %q does not exist", name), c.deletionEffect(name)+advice)
+	object(objections, topicKey(keyMissing, name), refusal)
 }
 
 // dependencies lists the Kafka topics that a topic's consumers use besides the work topic.
@@ -129,7 +133,7 @@ func (rt *runtime) checkDependency(
 		IsPlanned: exists,
 		Object: func(diags *diag.Diagnostics) {
 			cause := fmt.Errorf("topic %q uses it for failed messages; %w", s.Topic, lifecycle.ErrNoFailureQueue)
-			diags.AddError(fmt.Sprintf("Topic %q does not exist", name), c.deletionEffect(name)+topology.Sentence(cause))
+			c.objectToMissing(name, topology.Sentence(cause), diags)
 		},
 		AsHazards: refusedRepairs,
 	}, objections)

@@ -54,7 +54,6 @@ func (rt *runtime) Compute(ctx context.Context, e edit, known bool, diags *diag.
 	_, m.ConsumerGroup = rt.Names(m.Convention, m.ConsumerGroup, m.Convention, e.State.shared().ConsumerGroup)
 	m.ID, m.TopicSettings = types.StringUnknown(), types.MapUnknown(settingsType)
 	m.Retired = types.SetNull(types.StringType)
-	rt.planDefaults(e)
 	topic, isTopic := e.Plan.(*topicModel)
 	keepsPartitions, _ := e.Private.GetKey(ctx, keepsPartitionsKey)
 	if len(keepsPartitions) > 0 && m.Partitions.IsNull() && (!isTopic || !topic.Existing.ValueBool()) {
@@ -84,7 +83,9 @@ func (rt *runtime) Check(ctx context.Context, client *kgo.Client, e edit, diags,
 	report, err := rt.check(ctx, client, c, diags, objections)
 	// Fail the plan on an authorization error, because the apply would fail in the same way.
 	if kafkaapi.IsDenied(err) {
-		tfutil.AddError(objections, "Could not check the plan against Kafka", err)
+		var denial diag.Diagnostics
+		tfutil.AddError(&denial, "Could not check the plan against Kafka", err)
+		object(objections, keyUnchecked, denial...)
 		return nil
 	}
 	if err == nil && report.ValidationDenied != nil {

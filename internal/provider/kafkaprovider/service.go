@@ -65,8 +65,6 @@ type runtime struct {
 	refreshedTopics map[string]kafkatopology.Topic
 	// configsByTopic has the configs of the Kafka topics that this run plans, by name.
 	configsByTopic map[string]map[string]string
-	// createsSafely has the resources that get the safe defaults if this run creates them.
-	createsSafely map[objectKey]bool
 }
 
 func configure(_ context.Context, object types.Object, setup tfutil.Setup) (any, diag.Diagnostics) {
@@ -78,7 +76,6 @@ func configure(_ context.Context, object types.Object, setup tfutil.Setup) (any,
 		settings:        kafkaadmin.Settings{Given: lifecycle.ConfiguredSettings(object), Getenv: setup.Getenv},
 		configsByTopic:  map[string]map[string]string{},
 		refreshedTopics: map[string]kafkatopology.Topic{},
-		createsSafely:   map[objectKey]bool{},
 	}
 	return lifecycle.Runtime[model, *kgo.Client]{Run: rt.Run, Driver: rt}, nil
 }

@@ -30,7 +30,6 @@ func topicKind() kind {
 			tfutil.IdentityPart{Name: "group_id", Description: "The consumer group's id, if it is not the convention's."},
 			tfutil.IdentityPart{Name: "existing", Description: "true if the Kafka topic is managed elsewhere."}),
 		Noun: "topic", Role: topology.RoleWork, Attributes: topicAttributes, NewModel: func() model { return &topicModel{} },
-		Kept: keptAttributes(), Object: model.object,
 		Description: "Manages a topic on Apache Kafka: a Kafka topic and the consumer group that reads it, or only a " +
 			"group of an existing Kafka topic. Applications read its `manifest`.",
 	}
@@ -189,7 +188,6 @@ func (m *topicModel) desiredState(ctx context.Context, diags *diag.Diagnostics) 
 		m.Name, m.Existing, m.GroupID, m.ReplayTopic, m.DeadLetterQueue, m.ParkedQueue, m.HoldQueues, m.Retry,
 		m.ReplayRetention, m.ReplayConfigs)}
 	w.SizedBy = m.sizeReferenceTopic(m.Name)
-	w.WorkTopic = s.Topic
 	work := s.Queue()
 	w.Topics, w.Sources = []topology.KafkaQueue{work}, []kafkaadmin.Source{
 		{Topic: work.Topic, Group: work.Group, ExpectsRecords: true},

@@ -51,10 +51,6 @@ type Edit[M Modeler] struct {
 	// Unchanged is true if the plan is empty, or only pauses or resumes the topic. Applying is true if the edit is
 	// about to be written.
 	Unchanged, Applying bool
-	// Predecessor has the attributes in [Kind.Kept] of the resource's state, or of the resource that it replaces. It is
-	// empty if IsNew is set. Both are valid only in a plan.
-	Predecessor M
-	IsNew       bool
 	// IsSecondPlan marks the create half of a replacement.
 	IsSecondPlan bool
 	// AcceptLoss is the value of the delete_non_empty attribute.

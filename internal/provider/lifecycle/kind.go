@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
-	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -51,10 +50,6 @@ type Kind[M Modeler] struct {
 	Role              topology.Role
 	Attributes        func(context.Context) map[string]schema.Attribute
 	NewModel          func() M
-	// Kept names the attributes whose defaults apply only to a new resource. If there are any, Object identifies a
-	// state's or a configuration's object on the broker: see [tfutil.Run.Predecessor].
-	Kept   []string
-	Object func(M) types.String
 }
 
 // Schema implements [resource.Resource].

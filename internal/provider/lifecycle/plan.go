@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
-	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
 )
@@ -34,7 +33,6 @@ func (r *lifecycle[M, C]) ModifyPlan(
 		return
 	}
 	e.Plan.Common().setDefaults(r.rt.Run.Run, e.State.Common())
-	e.Predecessor, e.IsNew = r.predecessor(ctx, e, req, resp)
 	r.rt.Driver.Compute(ctx, e, req.Config.Raw.IsFullyKnown(), diags)
 	if diags.HasError() {
 		return
@@ -56,29 +54,6 @@ func (r *lifecycle[M, C]) ModifyPlan(
 	if r.rt.Run.Refreshed.Load() && resp.Plan.Raw.Equal(req.State.Raw) {
 		resp.Plan.Raw = refreshed
 	}
-}
-
-// predecessor returns [Edit.Predecessor] and [Edit.IsNew].
-func (r *lifecycle[M, C]) predecessor(
-	ctx context.Context, e Edit[M], req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse,
-) (predecessor M, isNew bool) {
-	if len(r.Kept) == 0 {
-		return e.State, !e.Exists
-	}
-
-	object := r.Object(e.Plan)
-	if e.Exists {
-		object = r.Object(e.State)
-	}
-	if !object.IsUnknown() {
-		object = types.StringValue(r.TypeName + " " + object.ValueString())
-	}
-
-	state, exists := r.rt.Run.Predecessor(ctx, req, resp, object, r.Kept...)
-	if !exists {
-		return r.NewModel(), true
-	}
-	return r.load(ctx, state, &resp.Diagnostics), false
 }
 
 // checkPlan compares a planned edit with the rest of the plan and with the server. The parameter objections collects

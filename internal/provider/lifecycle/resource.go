@@ -115,7 +115,6 @@ func (r *lifecycle[M, C]) Update(ctx context.Context, req resource.UpdateRequest
 }
 
 func (r *lifecycle[M, C]) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	r.rt.Run.PassOn(ctx, req, resp)
 	e := r.newDeletion(r.load(ctx, req.State, &resp.Diagnostics), resp.Private)
 	e.AcceptLoss = tfutil.DeleteAnyway(ctx, req.Private, e.State.Common().DeleteNonEmpty)
 	if !r.apply(ctx, "delete", e, &resp.Diagnostics) {

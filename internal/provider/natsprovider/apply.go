@@ -33,8 +33,6 @@ func (rt *runtime) Write(ctx context.Context, conn *natsapi.Conn, e edit, diags 
 	m.choosesReplicas = m.Replicas.IsUnknown()
 
 	c := rt.changeOf(ctx, e)
-	// The replacement of a stream keeps both its replicas and its manifest.
-	c.HasDefaultReplicas = c.HasDefaultReplicas || !e.Exists && hasDefaultReplicas(e.Plan.manifest())
 	if !e.Destroys {
 		if owner := ownerToken(ctx, e.Private); e.Exists {
 			c.Owner = owner

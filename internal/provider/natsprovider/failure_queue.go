@@ -19,7 +19,6 @@ func failureKind(role topology.Role, name string) kind {
 	return kind{
 		ResourceType: resourceIdentity(name, role, failureIdentity), Noun: role.Text(), Role: role,
 		NewModel: func() model { return &failureModel{} },
-		Kept:     []string{"replicas"}, Object: model.streamName,
 		Description: fmt.Sprintf("Manages a topic's %s on NATS JetStream: a work-queue stream with a durable consumer. "+
 			"The topic's consumers publish the messages that %s to it.", role.Text(), lifecycle.FailureContents(role)),
 		Attributes: func(ctx context.Context) map[string]schema.Attribute {
@@ -54,15 +53,10 @@ func (*failureModel) manifest() types.String { return types.StringNull() }
 
 func (*failureModel) existingStream() types.String { return types.StringNull() }
 
-func (m *failureModel) streamName() types.String {
-	if m.Name.IsNull() {
-		return deriveName(m.Topic, func(topic string) string { return defaultName(m.Role, topic) })
-	}
-	return m.Name
-}
-
 func (m *failureModel) applyDefaults() {
-	m.Name = m.streamName()
+	if m.Name.IsNull() {
+		m.Name = deriveName(m.Topic, func(topic string) string { return defaultName(m.Role, topic) })
+	}
 	m.Stream, m.Consumer = m.Name, deriveName(m.Name, natstopology.ConsumerName)
 }
 

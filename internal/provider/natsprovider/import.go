@@ -78,6 +78,11 @@ func (*runtime) Import(ctx context.Context, conn *natsapi.Conn, id tfutil.Import
 		return err
 	}
 	state.shared().domain = types.StringValue(conn.Domain)
+	if m := state.shared(); state.existingStream().IsNull() && stream.Config.HasLoweredReplicas() {
+		// The stream was created with the default, so its state is that of the create.
+		m.Replicas = types.Int64Value(stream.Config.Number(natstopology.Replicas))
+		m.publishesDefaultReplicas = true
+	}
 	state.applyDefaults()
 	// Discard validation errors. The configuration may override the imported values, and the plan validates it.
 	state.validateAndSetOutputs(ctx, true, &diag.Diagnostics{})

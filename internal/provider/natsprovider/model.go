@@ -39,8 +39,6 @@ type model interface {
 	// importFrom sets the attributes from an import id, the stream that it names, and the server.
 	importFrom(ctx context.Context, conn *natsapi.Conn, id tfutil.ImportID, stream natsapi.Stream) error
 	manifest() types.String
-	// streamName is the name of the stream that a configuration or state manages, unless it has an existingStream.
-	streamName() types.String
 	// existingStream is null if the resource manages its stream.
 	existingStream() types.String
 }
@@ -94,7 +92,7 @@ func withSharedAttributes(
 		"replicas": schema.Int64Attribute{
 			Optional: true, Computed: true, Validators: []validator.Int64{int64validator.Between(1, 5)},
 			MarkdownDescription: "How many servers of a cluster store the stream, from 1 to 5. A new stream gets three, " +
-				"or as many as the cluster and its limits allow. " + tfutil.KeptDescription,
+				"or as many as the cluster and its limits allow. If it is not set, an existing stream keeps its number.",
 		},
 		"storage": tfutil.ChoiceAttribute([]string{natstopology.StorageFile, natstopology.StorageMemory},
 			"`file` (the default), or `memory`, which loses messages in a restart. It can change only together with the "+

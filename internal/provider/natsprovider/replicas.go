@@ -15,7 +15,7 @@ import (
 
 // Only the apply can find out how many replicas a new stream gets. The plan checks a stream with one replica, and
 // leaves the number unknown. The manifest must be known at plan time, so it has the default, and a stream with fewer
-// replicas says so in its metadata.
+// replicas says so in its metadata. Later plans read the number from the stream.
 
 // planReplicas fills in replicas if the configuration omits it, and decides the number in the manifest.
 func planReplicas(ctx context.Context, e edit) {
@@ -24,21 +24,31 @@ func planReplicas(ctx context.Context, e edit) {
 
 	switch {
 	case !existingStream.IsNull() && !existingStream.IsUnknown():
-	case e.IsNew && m.Replicas.IsNull():
+	case !e.Exists && m.Replicas.IsNull():
 		m.Replicas = types.Int64Unknown()
 		m.choosesReplicas = existingStream.IsNull()
 		m.publishesDefaultReplicas = true
-	case !e.IsNew:
-		kept := e.Predecessor.shared().Replicas
-		adoptsDrift := !m.Replicas.IsNull() && hasFlag(ctx, e.Private, replicaDriftKey)
-		if m.Replicas.IsNull() && !kept.IsNull() {
-			m.Replicas = kept
-			if existingStream.IsUnknown() {
-				m.Replicas = types.Int64Unknown()
-			}
+	case e.Exists && m.Replicas.IsNull() && existingStream.IsUnknown():
+		m.Replicas = types.Int64Unknown()
+	case e.Exists:
+		if m.Replicas.IsNull() {
+			m.Replicas = e.State.shared().liveReplicas(ctx)
 		}
-		m.publishesDefaultReplicas = m.Replicas.Equal(kept) && !adoptsDrift && hasDefaultReplicas(e.Predecessor.manifest())
+
+		// The stream's note is true only of the number that it was created with.
+		isUnchanged := m.Replicas.Equal(e.State.shared().Replicas) && !hasFlag(ctx, e.Private, replicaDriftKey)
+		m.publishesDefaultReplicas = isUnchanged && hasDefaultReplicas(e.State.manifest())
 	}
+}
+
+// liveReplicas is the number of replicas that the last refresh found. It is null if the stream is managed elsewhere, or
+// if the state has null for its single replica.
+func (m *queueModel) liveReplicas(ctx context.Context) types.Int64 {
+	replicas := natstopology.LimitOf(m.refreshedQueue(ctx).StreamSettings, natstopology.Replicas)
+	if m.StreamSettings.IsNull() || m.Replicas.IsNull() && replicas == 1 {
+		return types.Int64Null()
+	}
+	return types.Int64Value(replicas)
 }
 
 // replicaDriftKey is in the private state if the last refresh found another number of replicas than was applied.

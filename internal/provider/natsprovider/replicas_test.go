@@ -56,18 +56,14 @@ func TestStreamsKeepTheirReplicas(t *testing.T) {
 	w.Configure(dlq(), orders(), topic("mails")).PlanIsEmpty()
 
 	w.Configure(dlq("max_messages = 5"), orders("max_messages = 5"), topic("mails")).Apply()
-	w.Apply("-replace=redeliver_nats_topic.orders", "-replace=redeliver_nats_topic.mails")
 	w.PlanIsEmpty()
 	w.verify()
 	w.hasReplicas(1, "orders", "orders-dlq")
 	w.hasReplicas(2, "mails")
 
-	// A tainted topic is new, and gets its replicas even if its dead-letter queue has fewer.
-	for _, name := range []string{"orders", "mails"} {
-		_, err := w.Try("taint", "redeliver_nats_topic."+name)
-		w.Must(err)
-	}
-	w.Apply()
+	// A replacement is a create, and gets its replicas even if its dead-letter queue has fewer.
+	w.Run(true, "taint", "redeliver_nats_topic.mails")
+	w.Apply("-replace=redeliver_nats_topic.orders")
 	w.hasReplicas(3, "orders", "mails")
 	w.PlanIsEmpty().Says(`Set replicas = 3 on "orders-dlq"`)
 
@@ -75,21 +71,47 @@ func TestStreamsKeepTheirReplicas(t *testing.T) {
 	w.PlanIsEmpty().Omits("Warning")
 }
 
-func TestDriftOfDefaultReplicas(t *testing.T) {
+func TestOmittedReplicasAreReadFromTheStream(t *testing.T) {
 	t.Parallel()
 	w := newWorkspace(t, natstest.Options{Nodes: 3})
-	w.Configure(topic("mails")).Apply()
-	w.changeStream("mails", func(c *jetstream.StreamConfig) { c.Replicas = 2 })
+	w.Configure(dlq(), orders()).Apply()
 
-	w.Run(true, "plan").Says("1 to change")
+	for _, replicas := range []int{2, 3} {
+		for _, stream := range []string{"orders", "orders-dlq"} {
+			w.changeStream(stream, func(c *jetstream.StreamConfig) { c.Replicas = replicas })
+		}
+
+		// Only the manifest changes.
+		w.Apply().Says("1 changed").Omits("Warning")
+		w.hasReplicas(replicas, "orders", "orders-dlq")
+		w.PlanIsEmpty()
+		w.verify()
+	}
+
+	// A configured number is repaired.
+	w.Configure(dlq(), orders("replicas = 3")).PlanIsEmpty()
+	w.changeStream("orders", func(c *jetstream.StreamConfig) { c.Replicas = 2 })
 	report, err := natsadmin.Verify(t.Context(), w.conn, w.manifests()[0])
 	if w.Must(err); report.Objects[0].Status != verify.Drifted {
 		t.Errorf("verify reports %+v", report.Objects[0])
 	}
+	w.Apply().Says("differs from the configuration")
+	w.hasReplicas(3, "orders")
+}
 
-	w.Configure(topic("mails", "replicas = 2")).Apply()
-	w.PlanIsEmpty()
-	w.verify()
+func TestImportKeepsTheManifestOfDefaultReplicas(t *testing.T) {
+	t.Parallel()
+	w := newWorkspace(t, natstest.Options{})
+	w.Configure(dlq(), orders()).Apply()
+	created := w.manifests()[0]
+
+	_, err := w.Try("state", "rm", "redeliver_nats_topic.orders")
+	w.Must(err)
+	w.Run(true, "import", "redeliver_nats_topic.orders", "orders")
+	w.Apply()
+	if imported := w.manifests()[0]; imported.Fingerprint != created.Fingerprint {
+		t.Errorf("the manifest has changed from\n%s\nto\n%s", created.Encode(), imported.Encode())
+	}
 }
 
 func TestDefaultReplicasFollowTheCluster(t *testing.T) {

@@ -24,7 +24,6 @@ var topicKind = kind{
 	ResourceType: resourceIdentity("topic", topology.RoleWork, topicIdentity), Noun: "topic", Role: topology.RoleWork,
 	Attributes: topicAttributes,
 	NewModel:   func() model { return &topicModel{} },
-	Kept:       []string{"replicas", "manifest"}, Object: model.streamName,
 	Description: "Manages a topic on NATS JetStream: a work-queue stream and its durable pull consumer, " +
 		"or only a consumer of an existing stream. Applications read its `manifest`.",
 }
@@ -92,8 +91,6 @@ func topicAttributes(ctx context.Context) map[string]schema.Attribute {
 }
 
 func (m *topicModel) manifest() types.String { return m.Manifest }
-
-func (m *topicModel) streamName() types.String { return m.Name }
 
 func (m *topicModel) existingStream() types.String { return m.ExistingStream }
 

@@ -57,9 +57,6 @@ func (*runtime) Compute(ctx context.Context, e edit, known bool, diags *diag.Dia
 	if known && !m.Convention.IsUnknown() {
 		e.Plan.validateAndSetOutputs(ctx, diags)
 	}
-	if topic, isTopic := e.Plan.(*topicModel); isTopic {
-		topic.planWaitRule(ctx, e)
-	}
 	m.setRetired(nil)
 	m.StreamSettings = types.MapUnknown(types.StringType)
 	if !m.Stream.IsUnknown() {

@@ -3,8 +3,6 @@ package redisprovider
 import (
 	"context"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -23,8 +21,6 @@ func topicKind() kind {
 		ResourceType: resourceIdentity("topic", topicParams), Noun: "topic", Role: topology.RoleWork,
 		Attributes: topicAttributes,
 		NewModel:   func() model { return &topicModel{} },
-		Kept:       []string{"permissions"},
-		Object:     func(m model) types.String { return m.shared().Name },
 		Description: "Manages a topic on Redis Streams: a stream and its consumer group, or only a group of an existing stream. " +
 			"Applications read its `manifest`.",
 	}
@@ -45,8 +41,8 @@ const startAtFirst, startAtEnd = "first", "end"
 func topicAttributes(ctx context.Context) map[string]schema.Attribute {
 	delaysDoc := fmt.Sprintf("Each can be at most `%s`, including jitter.",
 		topology.FormatDuration(redistopology.MaxDelay))
-	const permissionsDoc = "Each is one line of rules for `ACL SETUSER`. Only a new topic gives `publisher` and " +
-		"`operator` the rule `+wait`, which they need with Sentinel."
+	const permissionsDoc = "Each is one line of rules for `ACL SETUSER`. `publisher` and `operator` have the " +
+		"rule `+wait`, which they need with Sentinel."
 	attributes := lifecycle.TopicAttributes(redistopology.Name, delaysDoc, permissionsDoc, map[string]schema.Attribute{
 		"existing_stream": schema.StringAttribute{
 			Optional: true, Validators: lifecycle.NotEmpty(),
@@ -82,17 +78,10 @@ func topicAttributes(ctx context.Context) map[string]schema.Attribute {
 
 func (m *topicModel) manifest() types.String { return m.Manifest }
 
-// planWaitRule lets the roles that write wait for the replicas, if the topic is new or has allowed that before.
-func (m *topicModel) planWaitRule(ctx context.Context, e edit) {
+// addWaitRule lets the roles that write wait for the replicas.
+func (m *topicModel) addWaitRule(ctx context.Context) {
 	if m.Permissions.IsNull() || m.Permissions.IsUnknown() {
 		return
-	}
-
-	if predecessor, isTopic := e.Predecessor.(*topicModel); isTopic && !e.IsNew {
-		rules := tfutil.MapOf(ctx, predecessor.Permissions)[string(topology.AccessPublisher)]
-		if !slices.Contains(strings.Fields(rules), redistopology.WaitRule) {
-			return
-		}
 	}
 
 	permissions := tfutil.MapOf(ctx, m.Permissions)
@@ -144,4 +133,5 @@ func (m *topicModel) validateAndSetOutputs(ctx context.Context, diags *diag.Diag
 		DeadLetterQueue: m.DeadLetterQueue.ValueString(), ParkedQueue: m.ParkedQueue.ValueString(), AllowMessageLoss: m.AllowMessageLoss.ValueBool(),
 		Retry: tfutil.RetryPolicy(ctx, m.Retry, diags),
 	}.Manifest, diags)
+	m.addWaitRule(ctx)
 }

@@ -14,12 +14,11 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
-// The topic's age limit is lifted, so Kafka deletes the records before the service has ever run.
+// The records are older than the retention, so Kafka deletes them before the service has ever run.
 func TestBackfillWithOldEventTimes(t *testing.T) {
 	t.Parallel()
 	s := &service{Workspace: tftest.New(t), t: t, broker: "kafka", name: rand.Text(), ledger: map[string]entry{}}
 	s.library = onKafka(s)
-	s.topic += "\n" + `extra_configs = { "message.timestamp.before.max.ms" = "9223372036854775807" }`
 	s.apply(retry("1s", 2))
 	s.deliver()
 	client, adm := kafkatest.Shared(t).Admin(t, kgo.RecordPartitioner(kgo.ManualPartitioner()))

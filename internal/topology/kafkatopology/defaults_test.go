@@ -19,32 +19,27 @@ func TestSafeDefaultGetsNoNote(t *testing.T) {
 	}
 }
 
-func TestDefaultAgeLimit(t *testing.T) {
+func TestWithdrawnAgeLimit(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct{ policy, retention, want string }{
-		{"delete", "604800000", "518400000"}, // a day less
-		{"delete", "3600000", "1800000"},     // half
-		{"delete", "60000", "300000"},        // a wrong clock is tolerated
-		{"delete", "-1", ""},
-		{"compact", "604800000", ""},
-		{"compact,delete", "604800000", ""},
+	for _, c := range []struct {
+		policy, retention, limit string
+		want                     bool
+	}{
+		{"delete", "604800000", "518400000", true}, // a day less
+		{"delete", "3600000", "1800000", true},     // half
+		{"delete", "60000", "300000", true},        // at least five minutes
+		{"delete", "604800000", "518400001", false},
+		{"delete", "-1", "300000", false},
+		{"compact,delete", "604800000", "518400000", false},
 	} {
-		topic := Topic{Configs: map[string]string{CleanupPolicy: c.policy, RetentionMs: c.retention}}
-		if got := DefaultAgeLimit(topic.Configs); got != c.want {
-			t.Errorf("%+v: the limit is %q", c, got)
-		}
-		if topic.LacksAgeLimit() {
-			t.Errorf("%+v: the topic lacks a limit that its broker does not offer", c)
+		topic := Topic{Configs: map[string]string{CleanupPolicy: c.policy, RetentionMs: c.retention, AgeLimit: c.limit}}
+		if topic.HasWithdrawnAgeLimit() {
+			t.Errorf("%+v: the broker's default counts as the provider's limit", c)
 		}
 
-		topic.Configs[AgeLimit] = "9223372036854775807"
-		if got := topic.LacksAgeLimit(); got != (c.want != "") {
-			t.Errorf("%+v: without a limit, LacksAgeLimit is %t", c, got)
-		}
-
-		topic.Configs[AgeLimit] = c.want
-		if topic.LacksAgeLimit() {
-			t.Errorf("%+v: the topic lacks the limit that it has", c)
+		topic.Overrides = []string{AgeLimit}
+		if got := topic.HasWithdrawnAgeLimit(); got != c.want {
+			t.Errorf("%+v: HasWithdrawnAgeLimit is %t", c, got)
 		}
 	}
 }

@@ -20,7 +20,7 @@ const (
 func RetryRule(stream string) string { return "(~" + stream + " +xrange +xclaim +xack)" }
 
 // WaitRule lets publishers and operators wait for the replicas. The roles lack it, because the rules of a manifest must
-// not change. The provider adds it to the permissions of a new topic.
+// not change. The provider adds it to a topic's attribute permissions.
 const WaitRule = "+wait"
 
 // WithWait adds [WaitRule] to a role's rules, before their selectors.

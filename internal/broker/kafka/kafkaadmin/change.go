@@ -17,8 +17,6 @@ type Queues struct {
 	// SizedBy names the work topic from whose max.message.bytes the limits of the retry, replay, dead-letter and parked
 	// topics are derived. It is "" if the resource configures a size limit.
 	SizedBy string
-	// WorkTopic is "" for a queue or a ladder.
-	WorkTopic string
 }
 
 // Source is a Kafka topic that consumers read. A change must not leave its unread records without a reader.
@@ -77,8 +75,6 @@ type Change struct {
 	StartAtEnd bool
 	// GroupAssumed says that terraform import guessed the consumer group in From by the naming convention.
 	GroupAssumed bool
-	// SafeDefaults gives new Kafka topics replicas, and the work topic an age limit that follows its retention.
-	SafeDefaults bool
 	// AcceptLoss allows findings with the rule [topology.ChangeLoses].
 	AcceptLoss bool
 	// Applying says that the change is about to be written.

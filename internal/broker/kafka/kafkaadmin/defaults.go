@@ -14,46 +14,21 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
 
-// This file adds the safe defaults to the requests of a resource with [Change.SafeDefaults], as far as Kafka accepts
-// them. It learns of the cluster from validate-only CreateTopics requests, which need no ACL on the cluster.
-
-// defaultAgeLimit returns the age limit that a Kafka topic gets by default, or "" if it gets none.
-func (q Queues) defaultAgeLimit(t topology.KafkaQueue) string {
-	if t.Topic != q.WorkTopic || kafkatopology.StatesAgeLimit(t.Configs) {
-		return ""
-	}
-	return kafkatopology.DefaultAgeLimit(t.Configs)
-}
+// This file gives a new Kafka topic replicas, as far as Kafka accepts them. It learns of the cluster from validate-only
+// CreateTopics requests, which need no ACL on the cluster.
 
 // planCreate plans the request for a new Kafka topic.
 func (c *checker) planCreate(ctx context.Context, q topology.KafkaQueue) error {
-	request := createRequest(q)
-	if c.SafeDefaults {
-		var err error
-		if request, err = c.safeCreateRequest(ctx, q); err != nil {
-			return err
-		}
-	}
-
-	c.writes = append(c.writes, request)
-	return nil
-}
-
-func (c *checker) safeCreateRequest(ctx context.Context, q topology.KafkaQueue) (writeRequest, error) {
 	plain, isAccepted, err := c.tryCreate(ctx, q)
-	if !isAccepted {
-		return createRequest(q), err // the request itself reports why Kafka refuses it
+	if isAccepted { // otherwise the request itself reports why Kafka refuses it
+		q, err = c.withReplicas(ctx, q, plain)
+	}
+	if err != nil {
+		return err
 	}
 
-	if q, err = c.withReplicas(ctx, q, plain); err != nil {
-		return writeRequest{}, err
-	}
-
-	limit := c.To.defaultAgeLimit(q)
-	if limit == "" || kafkatopology.AgeLimitOf(plain.Configs) <= kafkatopology.Limit(limit) {
-		return createRequest(q), nil
-	}
-	return createRequest(withConfig(q, kafkatopology.AgeLimit, limit)).orElse(createRequest(q)), nil
+	c.writes = append(c.writes, createRequest(q))
+	return nil
 }
 
 // withReplicas returns q with the replicas that survive the loss of a broker. The parameter plain is the topic that
@@ -153,73 +128,25 @@ func (c *checker) tryCreate(
 	return t, true, nil
 }
 
-// planAlter plans the request for the changed configs of a Kafka topic. It adds the safe defaults that follow from the
-// change.
+// planAlter plans the request for the changed configs of a Kafka topic. If it removes min.insync.replicas, the topic
+// gets the value of a new one.
 func (c *checker) planAlter(q topology.KafkaQueue, live kafkatopology.Topic, alterations []kadm.AlterConfig) {
-	defaults := slices.Concat(c.followingAgeLimit(q, live), c.restoredInSync(q, live))
-	plain := alterRequest(q.Topic, alterations)
-	others := slices.DeleteFunc(slices.Clone(alterations), func(a kadm.AlterConfig) bool {
-		return slices.ContainsFunc(defaults, func(d kadm.AlterConfig) bool { return d.Name == a.Name })
-	})
-
-	switch {
-	case len(defaults) > 0:
-		c.writes = append(c.writes, alterRequest(q.Topic, slices.Concat(others, defaults)).orElse(plain))
-	case len(alterations) > 0:
-		c.writes = append(c.writes, plain)
+	if len(alterations) == 0 {
+		return
 	}
+	request := alterRequest(q.Topic, alterations)
+
+	removal := slices.Index(alterations, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: kafkatopology.MinInSync})
+	if removal >= 0 && live.ReplicationFactor >= kafkatopology.SafeReplicas {
+		safe := slices.Clone(alterations)
+		safe[removal].Op = kadm.SetConfig
+		safe[removal].Value = new(kafkatopology.SafeInSync)
+		request = alterRequest(q.Topic, safe).orElse(request)
+	}
+	c.writes = append(c.writes, request)
 }
 
-// followingAgeLimit returns the change of the default age limit that an edit of the retention or the configs needs.
-func (c *checker) followingAgeLimit(q topology.KafkaQueue, live kafkatopology.Topic) []kadm.AlterConfig {
-	const key = kafkatopology.AgeLimit
-	if !c.SafeDefaults || q.Topic != c.To.WorkTopic || q.Configs[key] != "" {
-		return nil
-	}
-
-	old, _ := c.From.topic(q.Topic)
-	limit := c.To.defaultAgeLimit(q)
-	oldLimit := c.From.defaultAgeLimit(old)
-	set := []kadm.AlterConfig{{Op: kadm.SetConfig, Name: key, Value: &limit}}
-
-	if !slices.Contains(live.Overrides, key) {
-		inheritsLowerLimit := kafkatopology.AgeLimitOf(live.Configs) <= kafkatopology.Limit(limit)
-		if limit == oldLimit || inheritsLowerLimit {
-			return nil
-		}
-		return set
-	}
-
-	// An interrupted apply leaves a limit that fits the live retention, but not the state's.
-	isOurs := old.Configs[key] != "" || live.Configs[key] == oldLimit || live.HasSafeDefault(key)
-	switch {
-	case !isOurs:
-		return nil
-	case limit == "":
-		return []kadm.AlterConfig{{Op: kadm.DeleteConfig, Name: key}}
-	case limit == live.Configs[key] && old.Configs[key] == "":
-		return nil
-	}
-	return set
-}
-
-// restoredInSync returns the safe min.insync.replicas for an edit that removes the key. An older resource that had the
-// safe value keeps it, because the configuration of a new one no longer needs the key.
-func (c *checker) restoredInSync(q topology.KafkaQueue, live kafkatopology.Topic) []kadm.AlterConfig {
-	const key = kafkatopology.MinInSync
-
-	old, _ := c.From.topic(q.Topic)
-	isRemoved := old.Configs[key] != "" && q.Configs[key] == ""
-	getsDefault := c.SafeDefaults && live.ReplicationFactor >= kafkatopology.SafeReplicas
-	staysSafe := getsDefault || live.HasSafeDefault(key)
-	if !isRemoved || !staysSafe {
-		return nil
-	}
-	return []kadm.AlterConfig{{Op: kadm.SetConfig, Name: key, Value: new(kafkatopology.SafeInSync)}}
-}
-
-// orElse returns a request that sends plain instead if Kafka refuses w. Hosted services and old versions refuse some
-// configs.
+// orElse returns a request that sends plain instead if Kafka refuses w. Hosted services refuse some configs.
 func (w writeRequest) orElse(plain writeRequest) writeRequest {
 	isRefused := false
 	either := w

@@ -113,10 +113,6 @@ func alterRequest(topic string, configs []kadm.AlterConfig) writeRequest {
 	return writeRequest{
 		topic: topic,
 		send: func(ctx context.Context, adm *kadm.Client, dryRun bool) error {
-			if len(configs) == 0 {
-				return nil
-			}
-
 			send := adm.AlterTopicConfigs
 			if dryRun {
 				send = adm.ValidateAlterTopicConfigs

@@ -4,7 +4,6 @@ package fakekafka_test
 import (
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -139,47 +138,6 @@ func TestFailedCreateLeavesNothing(t *testing.T) {
 	w.hasTopics(t)
 	w.Apply()
 	w.hasTopics(t, "orders-hold-5s", "orders-hold-60s")
-}
-
-// Kafka before 3.6 does not know the limit on old timestamps, and some services allow only a list of configs.
-func TestRefusedAgeLimitIsLeftOut(t *testing.T) {
-	w, cluster := hosted(t)
-	const ageLimit = "message.timestamp.before.max.ms"
-	var refusals atomic.Int32
-
-	cluster.ControlKey(int16(kmsg.CreateTopics), func(r kmsg.Request) (kmsg.Response, error, bool) {
-		cluster.KeepControl()
-		topic := r.(*kmsg.CreateTopicsRequest).Topics[0]
-		isAgeLimit := func(c kmsg.CreateTopicsRequestTopicConfig) bool { return c.Name == ageLimit }
-		if !slices.ContainsFunc(topic.Configs, isAgeLimit) {
-			return nil, nil, false
-		}
-
-		refusals.Add(1)
-		response := r.ResponseKind().(*kmsg.CreateTopicsResponse)
-		response.Topics = []kmsg.CreateTopicsResponseTopic{{Topic: topic.Topic, ErrorCode: kerr.InvalidConfig.Code}}
-		return response, nil, true
-	})
-	cluster.ControlKey(int16(kmsg.IncrementalAlterConfigs), func(r kmsg.Request) (kmsg.Response, error, bool) {
-		cluster.KeepControl()
-		resource := r.(*kmsg.IncrementalAlterConfigsRequest).Resources[0]
-		if resource.Configs[len(resource.Configs)-1].Name != ageLimit {
-			return nil, nil, false
-		}
-
-		response := r.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse)
-		response.Resources = []kmsg.IncrementalAlterConfigsResponseResource{{
-			ResourceType: resource.ResourceType, ResourceName: resource.ResourceName, ErrorCode: kerr.PolicyViolation.Code,
-		}}
-		return response, nil, true
-	})
-
-	w.Configure(lone()).Apply().Omits("Warning")
-	w.Configure(lone(`retention = "1d"`)).Apply().Omits("Warning")
-	w.PlanIsEmpty()
-	if refusals.Load() == 0 {
-		t.Error("the provider never asked for the limit")
-	}
 }
 
 // The stand-in gives no replica to a broker that is away, like Kafka with ZooKeeper.

@@ -130,6 +130,9 @@ func (f Found) Spec(t Topic) (kafkatopology.Spec, error) {
 	live := f.Cluster.Topics[t.Topic]
 	managedSpec := s
 	managedSpec.TopicOptions = nonDefaultOptions(s.Queue(), live, 0)
+	if live.HasWithdrawnAgeLimit() { // a plan would remove it
+		managedSpec.ExtraConfigs = map[string]string{kafkatopology.AgeLimit: live.Configs[kafkatopology.AgeLimit]}
+	}
 	isShared := slices.ContainsFunc(f.Topics, func(other Topic) bool {
 		return other.Topic == t.Topic && other.WorkName() != t.WorkName()
 	})

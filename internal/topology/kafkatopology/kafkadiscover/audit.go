@@ -1,9 +1,6 @@
 package kafkadiscover
 
 import (
-	"fmt"
-	"slices"
-
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
@@ -27,27 +24,4 @@ func (f Found) Audit(brokers int) (findings []topology.Finding) {
 		findings = append(findings, kafkatopology.AuditTopic(t, uses[name], brokers)...)
 	}
 	return findings
-}
-
-// AuditNotes names the work topics that lack the age limit of a new topic.
-func (f Found) AuditNotes() []string {
-	const maxNames = 5
-
-	var names []string
-	for _, t := range f.Topics {
-		if f.Cluster.Topics[t.Topic].LacksAgeLimit() {
-			names = append(names, t.Topic)
-		}
-	}
-	if len(names) == 0 {
-		return nil
-	}
-
-	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	list := topology.QuotedList(names[:min(len(names), maxNames)])
-	if len(names) > maxNames {
-		list += fmt.Sprintf(" and %d more", len(names)-maxNames)
-	}
-	return []string{fmt.Sprintf("Kafka confirms a record that is older than the retention of %s, and can delete it at "+
-		"once. To refuse such records, as a new topic does, set %s below the retention.", list, kafkatopology.AgeLimit)}
 }
