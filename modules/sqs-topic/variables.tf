@@ -30,7 +30,7 @@ variable "paused" {
 }
 
 variable "dead_letter_via" {
-  description = "Set redrive if other code than redeliver's consumer reads the queue. A new topic gets send, which raises maxReceiveCount, and an existing one keeps its value."
+  description = "Set redrive if other code than redeliver's consumer reads the queue. The default is send, which raises maxReceiveCount."
   type        = string
   default     = null
 }
@@ -49,7 +49,7 @@ variable "visibility_timeout" {
 }
 
 variable "retention" {
-  description = "How long the work queue keeps a message. A new topic gets the dead-letter queue's retention, 14d by default, and an existing one keeps its value."
+  description = "How long the work queue keeps a message. Defaults to the dead-letter queue's retention, which is 14d by default."
   type        = string
   default     = null
 }

@@ -58,7 +58,7 @@ type Topic struct {
 	Shards    int
 
 	// DeadLetterVia is how a message that failed permanently is dead-lettered: "reject" or "publish" on RabbitMQ,
-	// "redrive" or "send" on Amazon SQS. Defaults to the first. Terraform gives a new topic the second.
+	// "redrive" or "send" on Amazon SQS. Defaults to the first. Terraform defaults to the second.
 	DeadLetterVia string
 
 	// The remaining fields apply to Amazon SQS, NATS and Redis, which ignore QueueType, MaxPriority and Shards and accept
@@ -69,7 +69,7 @@ type Topic struct {
 	// lease on Redis. Defaults to 30s.
 	VisibilityTimeout time.Duration
 	// Retention is how long the work queue keeps a message. Defaults to four days, and to no limit on NATS. Redis
-	// refuses it. Terraform gives a new topic on Amazon SQS 14 days.
+	// refuses it. On Amazon SQS, Terraform defaults to 14 days.
 	Retention time.Duration
 }
 

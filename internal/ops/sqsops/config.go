@@ -109,7 +109,7 @@ func (w *configWriter) writeResource(r sqsdiscover.Resource, label string) {
 	w.SetConvention(body, r.ID.Convention, r.ID.ConsumerGroup)
 	importconfig.SetBool(body, "fifo", r.ID.FIFO)
 	if r.Role == topology.RoleWork {
-		w.writeTopic(body, r.Spec)
+		w.writeTopic(body, r.Spec.Explicit())
 	} else {
 		writeFailureQueue(body, r.Failure)
 	}
@@ -132,6 +132,7 @@ func (w *configWriter) writeTopic(body *hclwrite.Body, s sqstopology.Spec) {
 	w.setQueueReference(body, "dead_letter_queue", s.DeadLetterQueue)
 	w.setQueueReference(body, "parked_queue", s.ParkedQueue)
 	importconfig.SetText(body, "dead_letter_kms_key", s.DeadLetterKMSKey)
+	importconfig.SetText(body, "dead_letter_via", string(s.DeadLetterVia))
 	switch target := w.region.Queues[s.DeadLetterQueue]; {
 	case s.DeadLetterQueue == "":
 		// A new redrive policy would change the queue for its present consumers, so the plan asks.

@@ -10,7 +10,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/plural"
 )
 
-// missingDefaults collects the work queues that lack a default of new topics, for the notes of an audit.
+// missingDefaults collects the work queues that lack a default of the provider, for the notes of an audit.
 type missingDefaults struct{ retention, send []string }
 
 // add checks a queue. The parameter target has the attributes of its dead-letter queue, or is nil. Only a queue whose
@@ -35,13 +35,13 @@ func (d *missingDefaults) add(name string, queue, target sqstopology.Attributes)
 // notes returns one note for each default that a queue lacks.
 func (d *missingDefaults) notes() (notes []string) {
 	if len(d.retention) > 0 {
-		notes = append(notes, fmt.Sprintf("SQS deletes a backlog after %s in %s. A new topic gets the retention of its "+
-			"dead-letter queue. To keep a backlog as long, set the topic's retention.",
+		notes = append(notes, fmt.Sprintf("SQS deletes a backlog after %s in %s. To keep it as long as the dead "+
+			"letters, raise the topic's retention, or omit that attribute.",
 			topology.FormatDuration(sqstopology.DefaultRetention), someQueues(d.retention)))
 	}
 	if len(d.send) > 0 {
 		notes = append(notes, fmt.Sprintf("SQS moves dead letters without their error from %s. If only redeliver's "+
-			"consumer reads a queue, set dead_letter_via = %q, as a new topic does.",
+			"consumer reads a queue, set dead_letter_via = %q.",
 			someQueues(d.send), sqstopology.ViaSend))
 	}
 	return notes

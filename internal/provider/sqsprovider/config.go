@@ -39,6 +39,8 @@ type runtime struct {
 	liveAttributes, plannedAttributes map[string]sqstopology.Attributes
 	// storedAttributes has the refreshed queues as the state had them before, by ARN.
 	storedAttributes map[string]sqstopology.Attributes
+	// shortenedQueues has the queues whose retention this run lowers, by ARN.
+	shortenedQueues map[string]bool
 	// deadLetterChecks has the checks of the topics that redrive to a queue, by its ARN.
 	deadLetterChecks map[string][]deadLetterCheck
 	// kmsKeys has the KMS keys of the planned queues, by ARN.

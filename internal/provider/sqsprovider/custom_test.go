@@ -83,6 +83,7 @@ resource "redeliver_sqs_dead_letter_queue" "orders" {
 resource "redeliver_sqs_topic" "orders" {
   convention        = "CONVENTION"
   name              = "TOPIC"
+  retention         = "14d"
   dead_letter_queue = redeliver_sqs_dead_letter_queue.orders.name
   retry             = { delays = ["5s"] }
 }

@@ -133,13 +133,17 @@ func (p *resourcePlan) checkDeadLetterQueue(
 
 // recordPlannedAttributes records a queue's planned attributes, and runs the checks of the topics that were planned
 // before it.
-func (p *resourcePlan) recordPlannedAttributes(attributes sqstopology.Attributes) {
+func (p *resourcePlan) recordPlannedAttributes(ctx context.Context, attributes sqstopology.Attributes) {
 	arn := p.plan.ARN.ValueString()
 	p.rt.mu.Lock()
 	defer p.rt.mu.Unlock()
 	p.rt.plannedAttributes[arn] = maps.Clone(attributes)
 	if attributes == nil {
 		return
+	}
+	if p.state != nil {
+		old := sqstopology.Attributes(tfutil.MapOf(ctx, p.state.Attributes))
+		p.rt.shortenedQueues[arn] = attributes.Retention() < old.Retention()
 	}
 	const allowPolicy = sqstopology.AttrRedriveAllowPolicy
 	if _, isManaged := attributes[allowPolicy]; !isManaged {
@@ -156,6 +160,13 @@ func (rt *runtime) plannedAttributesOf(arn string) (attributes sqstopology.Attri
 	defer rt.mu.Unlock()
 	attributes, isPlanned = rt.plannedAttributes[arn]
 	return attributes, isPlanned
+}
+
+// shortensRetention reports whether this run has planned a shorter retention for a queue.
+func (rt *runtime) shortensRetention(arn string) bool {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	return rt.shortenedQueues[arn]
 }
 
 // liveAttributesOf returns a queue's attributes as this run has read them, or nil.
@@ -339,14 +350,10 @@ func (p *resourcePlan) warnOfRetention(ctx context.Context, source string, reten
 		return
 	}
 
-	follows := ""
-	if retention >= sqstopology.DefaultRetention {
-		follows = " If this plan lowers the topic's retention too, as it does for a topic that omits the attribute, " +
-			"no dead letter is at risk."
-	}
 	p.resp.Diagnostics.AddAttributeWarning(path.Root("retention"), "A dead letter may be deleted as it arrives",
 		fmt.Sprintf("Queue %q redrives here and keeps messages for %s, but this queue would keep them for %s. "+
 			"SQS counts retention from the first send, so it silently deletes older messages on arrival. "+
-			"Raise retention to %[2]s or more, or lower the topic's retention first.%[4]s",
-			source, topology.FormatDuration(live.Attributes.Retention()), topology.FormatDuration(retention), follows))
+			"Raise retention to %[2]s or more, or lower the topic's retention first. If this plan lowers the topic's "+
+			"retention too, as it does for a topic that omits the attribute, no dead letter is at risk.",
+			source, topology.FormatDuration(live.Attributes.Retention()), topology.FormatDuration(retention)))
 }

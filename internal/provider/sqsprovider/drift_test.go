@@ -97,8 +97,7 @@ resource "redeliver_sqs_topic" "on%s" {
 	c.Apply("-destroy")
 }
 
-// TestSQSRemovingUnsets: what is no longer configured is what it is by default again, encryption included. The
-// retention stays.
+// TestSQSRemovingUnsets: what is no longer configured is what it is by default again, encryption included.
 func TestSQSRemovingUnsets(t *testing.T) {
 	b := setupSQS(t)
 	c := b.commandLine(b.config(sqsOrders(`
@@ -120,7 +119,7 @@ func TestSQSRemovingUnsets(t *testing.T) {
 	c.Configure(bare)
 	tftest.Expect(t, c.Apply(), "0 added, 1 changed, 0 destroyed")
 	want := sqstopology.Attributes{
-		"MessageRetentionPeriod": "604800",
+		"MessageRetentionPeriod": "1209600",
 		"RedrivePolicy": fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":50}`,
 			b.service.QueueARN(b.name("-dlq"))),
 	}

@@ -118,7 +118,7 @@ func (p *resourcePlan) planAttributes(ctx context.Context, name string, attribut
 	if !p.ownsPolicy {
 		delete(attributes, sqstopology.AttrPolicy)
 	}
-	p.recordPlannedAttributes(attributes)
+	p.recordPlannedAttributes(ctx, attributes)
 	p.plan.Attributes = types.MapUnknown(types.StringType)
 	if attributes == nil {
 		return

@@ -22,6 +22,7 @@ func Service() tfutil.Service {
 				Run:            s.NewRun(),
 				liveAttributes: map[string]sqstopology.Attributes{}, plannedAttributes: map[string]sqstopology.Attributes{},
 				storedAttributes: map[string]sqstopology.Attributes{},
+				shortenedQueues:  map[string]bool{},
 				isDestroy:        s.IsDestroy,
 				kmsKeys:          map[string]plannedKey{},
 				deadLetterChecks: map[string][]deadLetterCheck{}, failureQueueNames: map[failureQueueKey]string{},

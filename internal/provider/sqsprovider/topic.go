@@ -39,7 +39,9 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		oldQueue = &state.queueModel
 	}
 	p := r.rt.beginPlan(ctx, req, resp, &config.queueModel, &plan.queueModel, oldQueue, topicTypeName)
-	defaults := p.planDefaults(ctx, req, config, plan, state)
+	plan.Retention = config.Retention
+	plan.DeadLetterVia = config.DeadLetterVia
+	defaults := r.rt.setDefaults(ctx, p.loc, plan, state, types.String.IsNull)
 	spec, known := plan.spec(ctx, p.loc, &resp.Diagnostics)
 	if resp.Diagnostics.HasError() {
 		return
@@ -64,6 +66,9 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		}
 	}
 	if p.isNamingKnown && known && p.hasLocation {
+		if defaults.refuseSurprises(ctx, spec, &resp.Diagnostics); resp.Diagnostics.HasError() {
+			return
+		}
 		p.checkFailureQueues(ctx, spec)
 		if resp.Diagnostics.HasError() {
 			return
@@ -98,7 +103,7 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 func (p *resourcePlan) warnOfRaisedReceives(ctx context.Context, spec sqstopology.Spec, state *topicModel) {
 	live := p.adopted
 	if state != nil && !p.isRename() {
-		if state.DeadLetterVia.ValueString() == string(sqstopology.ViaSend) {
+		if state.sends() {
 			return
 		}
 		live = tfutil.MapOf(ctx, state.Attributes)
@@ -168,9 +173,12 @@ func (r *topicResource) apply(
 	if err != nil {
 		return false
 	}
-	r.rt.resolveDefaults(ctx, loc, plan)
+	defaults := r.rt.setDefaults(ctx, loc, plan, state, types.String.IsUnknown)
 	spec, known := plan.spec(ctx, loc, diags)
 	if !known {
+		return false
+	}
+	if defaults.refuseSurprises(ctx, spec, diags); diags.HasError() {
 		return false
 	}
 	attributes := setManifest(plan, spec, diags)
@@ -264,7 +272,6 @@ func (r *topicResource) Update(ctx context.Context, req resource.UpdateRequest, 
 }
 
 func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	r.rt.PassOn(ctx, req, resp)
 	var state topicModel
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	r.delete(ctx, &state.queueModel, req, resp)

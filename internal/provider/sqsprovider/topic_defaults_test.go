@@ -126,7 +126,95 @@ resource "redeliver_sqs_topic" "alone" {
 	c.Plan("-detailed-exitcode")
 }
 
-func TestSQSTopicKeepsItsValues(t *testing.T) {
+func TestSQSDefaultsIgnoreHistory(t *testing.T) {
+	const week = `retention = "7d"`
+	b := setupSQS(t)
+	c := b.commandLine(b.config(shortTopic("new", week, "") +
+		shortTopic("removed", week, "retention = \"1d\"\ndead_letter_via = \"send\"") +
+		shortTopic("raised", `retention = "5d"`, "") +
+		shortTopic("lowered", "", "") +
+		shortTopic("imported", week, "")))
+	c.Apply()
+
+	c.Must("state", "rm", "redeliver_sqs_topic.imported")
+	c.Must("import", "redeliver_sqs_topic.imported", b.name("-imported"))
+
+	var config string
+	want := map[string]string{}
+	for _, label := range []string{"new", "removed", "raised", "lowered", "imported"} {
+		config += shortTopic(label, week, "")
+		want[label] = "7d, 50 receives, publish"
+	}
+	c.Configure(b.config(config))
+	tftest.Expect(t, c.Apply(), "0 added", "0 destroyed")
+	b.expectDefaults(c, want)
+	tftest.ExpectNot(t, c.Plan("-detailed-exitcode"), "Warning:")
+}
+
+func TestSQSDefaultRaisesNoReceiveCount(t *testing.T) {
+	b := setupSQS(t)
+	configure := func(more string) string { return b.config(shortTopic("a", "", more)) }
+	c := b.commandLine(configure("retention = \"4d\"\ndead_letter_via = \"redrive\""))
+	c.Apply()
+
+	c.Configure(configure(""))
+	tftest.Expect(t, c.PlanFails(), "has maxReceiveCount 11", "gives 50", `set dead_letter_via = "redrive"`)
+
+	c.Must("state", "rm", "redeliver_sqs_topic.a")
+	c.Must("import", "redeliver_sqs_topic.a", b.name("-a"))
+	tftest.Expect(t, c.PlanFails("-refresh=false"), "has maxReceiveCount 11")
+
+	// Both ways out work.
+	c.Configure(configure(`dead_letter_via = "redrive"`))
+	c.Apply()
+	b.expectDefaults(c, map[string]string{"a": "14d, 11 receives, broker"})
+
+	c.Configure(configure(`dead_letter_via = "send"`))
+	c.Apply()
+	b.expectDefaults(c, map[string]string{"a": "14d, 50 receives, publish"})
+	c.Configure(configure(""))
+	c.Plan("-detailed-exitcode")
+}
+
+func TestSQSDefaultShortensNoRetention(t *testing.T) {
+	const fifo = "fifo = true\n"
+	b := setupSQS(t)
+	configure := func(more string) string { return b.config(shortTopic("a", fifo+`retention = "7d"`, fifo+more)) }
+	c := b.commandLine(configure(`retention = "10d"`))
+	c.Apply()
+
+	c.Configure(configure(""))
+	tftest.Expect(t, c.PlanFails(), `Set retention = "10d" to keep them, or retention = "7d"`)
+	tftest.Expect(t, c.PlanFails("-refresh=false"), `retention = "10d"`)
+
+	c.Configure(configure(`retention = "7d"`))
+	c.Apply()
+	c.Configure(configure(""))
+	c.Plan("-detailed-exitcode")
+}
+
+// Terraform plans a dead-letter queue with a literal name in any order.
+func TestSQSTopicIgnoresDriftOfItsDeadLetterQueue(t *testing.T) {
+	b := setupSQS(t)
+	c := b.commandLine(b.config(`
+resource "redeliver_sqs_dead_letter_queue" "a" {
+  topic     = "TOPIC-a"
+  retention = "7d"
+}
+resource "redeliver_sqs_topic" "a" {
+  name              = "TOPIC-a"
+  dead_letter_queue = "TOPIC-a-dlq"
+}`))
+	c.Apply()
+
+	for _, seconds := range []string{"86400", "1209600"} {
+		b.set(b.name("-a-dlq"), map[string]string{sqstopology.AttrRetention: seconds})
+		tftest.Expect(t, c.Apply(), "1 changed")
+		b.expectDefaults(c, map[string]string{"a": "7d, 50 receives, publish"})
+	}
+}
+
+func TestSQSAdoptedQueueKeepsItsValues(t *testing.T) {
 	const (
 		address = "redeliver_sqs_topic.a"
 		quick   = "delete_non_empty = true\n"
@@ -136,26 +224,13 @@ func TestSQSTopicKeepsItsValues(t *testing.T) {
 	b := sqsOn(t, sqstest.Faux(t)) // it lets a deleted queue's name be used again at once
 	configure := func(more string) string { return b.config(shortTopic("a", "", quick+more)) }
 	c := b.commandLine(configure("retention = \"4d\"\ndead_letter_via = \"redrive\""))
-	old := map[string]string{"a": "4d, 11 receives, broker"}
 	c.Apply()
-
-	c.Configure(configure(""))
-	c.Plan("-detailed-exitcode")
-
-	// An imported topic has no values, like one from before the defaults.
-	c.Must("state", "rm", address)
-	c.Must("import", address, b.name("-a"))
-	c.Apply()
-	b.expectDefaults(c, old)
-
-	c.Must("plan", "-replace="+address, "-out=saved")
-	c.Must("apply", "saved")
-	b.expectDefaults(c, old)
 
 	c.Must("state", "rm", address)
 	c.Configure(configure("adopt_existing = true"))
 	c.Apply()
-	b.expectDefaults(c, old)
+	b.expectDefaults(c, map[string]string{"a": "4d, 11 receives, broker"})
+	c.Plan("-detailed-exitcode")
 
 	// The plan still sees the queue that the apply deletes.
 	c.Must("taint", address)
@@ -165,10 +240,13 @@ func TestSQSTopicKeepsItsValues(t *testing.T) {
 	c.Configure(configure("adopt_existing = true\nlifecycle { create_before_destroy = true }"))
 	c.Apply("-replace=" + address)
 	b.expectDefaults(c, map[string]string{"a": "14d, 50 receives, publish"})
+
+	c.Configure(configure("adopt_existing = true\n" + `retry = { max_retries = 60, delays = ["1s"] }`))
+	c.Apply()
+	b.expectDefaults(c, map[string]string{"a": "14d, 100 receives, publish"})
 }
 
-// Each of these edits is valid without the values that the topic has kept.
-func TestSQSKeptValuesYield(t *testing.T) {
+func TestSQSDefaultsFollowEdits(t *testing.T) {
 	b := setupSQS(t)
 	c := b.commandLine(b.config(shortTopic("week", "", "") + shortTopic("more", "", "") + shortTopic("alone", "", "") +
 		shortTopic("short", "", `retention = "1h"`)))
@@ -187,7 +265,7 @@ resource "redeliver_sqs_topic" "alone" {
 		"week":  "7d, 50 receives, publish",
 		"more":  "14d, 992 receives, broker",
 		"alone": "14d, 0 receives, broker",
-		"short": "4d, 50 receives, publish",
+		"short": "14d, 50 receives, publish",
 	})
 	c.Plan("-detailed-exitcode")
 }

@@ -40,10 +40,10 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 		Attributes: queueAttributes(ctx, "the work queue", "convention=...&consumer_group=...", map[string]schema.Attribute{
 			"retention": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: tfutil.DurationValidators(),
-				MarkdownDescription: describeRetention() + "A new topic gets `" +
-					topology.FormatDuration(sqstopology.MaxRetention) + "` or its dead-letter queue's shorter retention; " +
-					"null means `" + topology.FormatDuration(sqstopology.DefaultRetention) + "`, which is the " +
-					"default under `custom` and the lowest default of a FIFO queue. " + tfutil.KeptDescription,
+				MarkdownDescription: describeRetention() + "Defaults to the dead-letter queue's retention, or to `" +
+					topology.FormatDuration(sqstopology.MaxRetention) + "` without one. Null means `" +
+					topology.FormatDuration(sqstopology.DefaultRetention) + "`, which is the default under `custom` and " +
+					"the lowest default of a FIFO queue. With `adopt_existing`, an existing queue keeps its retention.",
 			},
 			"name": schema.StringAttribute{
 				Required: true, MarkdownDescription: "The name of the topic and its work queue; " +
@@ -75,8 +75,8 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 				Optional: true, Computed: true, Validators: tfutil.OneOf(sqstopology.DeadLetterVias()),
 				MarkdownDescription: "Set `redrive` if other code than redeliver's consumer reads the queue, because `send` " +
 					"raises `maxReceiveCount` to 50 or more. With `redrive` or null, SQS moves a failed message after " +
-					"`max_retries` + 1 receives; with `send`, which [most new topics](../guides/sqs.md#dead-lettering) get, " +
-					"the consumer sends it with its error and needs `sqs:SendMessage`. " + tfutil.KeptDescription,
+					"`max_retries` + 1 receives; with `send`, [usually the default](../guides/sqs.md#dead-lettering), " +
+					"the consumer sends it with its error and needs `sqs:SendMessage`.",
 			},
 			"retry": tfutil.RetryAttribute(
 				"The retry policy. A message stays invisible in the queue while it waits for a "+
@@ -135,8 +135,9 @@ func (m *topicModel) workQueue() types.String {
 
 // importAttributes sets an imported topic's attributes from its live queue.
 func (m *topicModel) importAttributes(live sqstopology.Attributes) {
-	spec := sqstopology.SpecOf(m.identityOf(m.Name), live)
+	spec := sqstopology.SpecOf(m.identityOf(m.Name), live).Explicit()
 	m.importSettings(spec.QueueSettings)
+	m.DeadLetterVia = tfutil.OptionalText(string(spec.DeadLetterVia))
 	m.DeadLetterQueue, m.AllowMessageLoss = tfutil.OptionalText(spec.DeadLetterQueue), types.BoolValue(spec.AllowMessageLoss)
 	m.Retry = tfutil.RetryValue(types.Int64Value(int64(spec.Retry.MaxRetries)), spec.Retry.Delays[:min(1, len(spec.Retry.Delays))])
 }

@@ -35,8 +35,6 @@ type Run struct {
 	// adoptedKeys has the keys of the existing objects that this run took over and must not delete. Under
 	// create_before_destroy a replacement adopts the same object that its predecessor is then told to destroy.
 	adoptedKeys sync.Map
-	// passedOn has the [keptValues] of the resources that this run has deleted in order to replace them, by object.
-	passedOn sync.Map
 }
 
 // NewRun returns the run of one broker. A null convention selects the default convention.

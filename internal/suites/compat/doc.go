@@ -19,6 +19,7 @@
 // is allowed here.
 //
 //	state_test.go      Terraform states and manifests: the same configuration plans nothing
+//	upgrade_test.go    the exceptions: today's defaults update an older state once, in place
 //	manifest_test.go   the manifests of applications, and their policy digests
 //	drift_test.go      the private state of a resource whose drift is ignored
 //	headers_test.go    what consumers wrote into the headers of messages

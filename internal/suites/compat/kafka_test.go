@@ -48,6 +48,9 @@ func TestStateOnKafka(t *testing.T) {
 		cluster.CreateTopic(t, "dlq.legacy", 1, map[string]string{"retention.ms": "-1"}) // import-config skips it
 		env, open := []string{"REDELIVER_KAFKA_BROKERS=" + cluster.Address()}, openKafka(cluster.Config().Brokers)
 		r.checkState(t, "kafka", env)
+		if r == r959184a0 {
+			r.checkWithdrawnLimit(t, cluster, env)
+		}
 		r.checkExport(t, "kafka", env, []string{"--kafka"}, open)
 		r.checkIgnoredDrift(t, "kafka", env)
 		for _, name := range []string{"orders", "mails", "returns", "invoices"} {

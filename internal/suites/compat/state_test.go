@@ -197,9 +197,7 @@ func (r release) checkState(t *testing.T, name string, env []string) {
 	}
 	then := r.newWorkspace(t, name, env)
 	write(t, filepath.Join(then.Dir, "terraform.tfstate"), read(t, r.fixture(name, "state.json")))
-	if strings.HasPrefix(name, "rabbitmq") {
-		r.applyRabbitMQDefaults(t, then)
-	}
+	r.applyDefaults(t, then)
 	if out, err := then.Try("plan", "-no-color", "-detailed-exitcode"); err != nil {
 		r.broken(t, "their state of %s is not up to date with the same configuration: %v\n%s", name, err, out)
 	}

@@ -7,10 +7,21 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// The defaults in this file apply only to a new topic. A zero value in a [Spec] still means AWS's behaviour.
+// The provider gives these defaults to a topic that omits an attribute. A zero value in a [Spec] means AWS's behaviour.
 
-// NewRetention returns the retention of a new work queue that follows a convention. The parameter deadLetters is nil if
-// the topic has no dead-letter queue.
+// Explicit returns the spec with AWS's behaviour stated, if the provider could give an omitted attribute another value.
+func (s Spec) Explicit() Spec {
+	if s.Retention == 0 && !s.Custom() {
+		s.Retention = DefaultRetention
+	}
+	if s.DeadLetterVia == "" && s.PrefersSend(nil) && s.AllowsSend() {
+		s.DeadLetterVia = ViaRedrive
+	}
+	return s
+}
+
+// NewRetention returns the default retention of a work queue that follows a convention. The parameter deadLetters is
+// nil if the topic has no dead-letter queue.
 func NewRetention(deadLetters Attributes, fifo bool) time.Duration {
 	switch {
 	case deadLetters == nil:
@@ -22,7 +33,7 @@ func NewRetention(deadLetters Attributes, fifo bool) time.Duration {
 	}
 }
 
-// PrefersSend reports whether a new topic gets [ViaSend] if its queues allow that. Other code may consume a topic of
+// PrefersSend reports whether a topic gets [ViaSend] if its queues allow that. Other code may consume a topic of
 // another convention, and the acknowledgement of [WarnFIFORedrive] says that it does.
 func (id Identity) PrefersSend(acknowledged []string) bool {
 	return id.Convention.OrDefault() == topology.Redeliver && !slices.Contains(acknowledged, WarnFIFORedrive)
