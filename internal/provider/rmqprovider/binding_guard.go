@@ -22,9 +22,11 @@ func (m *bindingResourceModel) destination() rmqchange.Object {
 	}
 }
 
-// goesWithGuardedTopic reports whether the plan also deletes the binding's destination, which is guarded. For a destroy,
-// that queue must get messages too.
-func (r *bindingResource) goesWithGuardedTopic(ctx context.Context, e bindingEdit, req resource.ModifyPlanRequest) bool {
+// goesWithGuardedTopic reports whether the plan also deletes the binding's destination, which is guarded. For a
+// destroy, that queue must get messages too.
+func (r *bindingResource) goesWithGuardedTopic(
+	ctx context.Context, e bindingEdit, req resource.ModifyPlanRequest,
+) bool {
 	queue := e.state.destination()
 	if e.plan != nil {
 		return len(r.Runtime.GuardedDeletes(queue.Key())) > 0

@@ -42,11 +42,13 @@ resource "redeliver_rabbitmq_binding" "orders" {
 		"import { to = redeliver_rabbitmq_topic.NAME",
 		fmt.Sprintf(`id = "%s/orders?convention=shove"`, b.vhost), "or set adopt_existing = true", "create_before_destroy")
 	// Different: what differs as well, and no tier is made.
-	tftest.Expect(t, out, "Could not create the hold ladder", `Queue "orders-hold-30s"`, "already exists", "differ from the configuration",
+	tftest.Expect(t, out, "Could not create the hold ladder", `Queue "orders-hold-30s"`, "already exists",
+		"differ from the configuration",
 		"x-dead-letter-routing-key is not set on the broker", "x-message-ttl is 31000 on the broker",
 		"import { to = redeliver_rabbitmq_hold_ladder.NAME")
 	b.mustBeGone("queues/%s/orders-hold-5s")
-	tftest.Expect(t, out, "Could not create the exchange", `Exchange "shop"`, "already exists", "it is direct, durable", "import { to = redeliver_rabbitmq_exchange.NAME")
+	tftest.Expect(t, out, "Could not create the exchange", `Exchange "shop"`, "already exists",
+		"it is direct, durable", "import { to = redeliver_rabbitmq_exchange.NAME")
 	tftest.Expect(t, out, "Could not create the binding", "already exists", "import { to = redeliver_rabbitmq_binding.NAME",
 		fmt.Sprintf(`id = "%s/amq.topic/queue/orders?routing_key=a"`, b.vhost))
 	if state := c.State(); len(state) != 1 {
@@ -145,7 +147,8 @@ resource "redeliver_rabbitmq_exchange" "shop" {
   adopt_existing  = true
 }
 `)
-	tftest.Expect(t, c.ApplyFails(), `it is topic, durable, auto-delete, with {"a":"1"}, and the configuration says topic, durable, internal, with {"a":1}`)
+	tftest.Expect(t, c.ApplyFails(), `it is topic, durable, auto-delete, with {"a":"1"}`,
+		`and the configuration says topic, durable, internal, with {"a":1}`)
 }
 
 // TestCreateThatFailsRemovesWhatItMade fails on a binding, the last thing that is made.

@@ -56,7 +56,8 @@ func (r *exchangeResource) ModifyPlan(
 	// Unless the plan is a full destroy, Delete may find the exchange in use even if all its users are planned away. A
 	// binding that another resource drops is removed by that resource's update, which can run after the delete.
 	mayLeave := !isAnswered || g.Claims.KeepsAny.Load() || len(use.remaining(g)) > 0
-	tfutil.SetFlag(ctx, resp.Private, leaveIfUsedKey, mayLeave && !cmp.Or(e.plan, e.state).DeleteInUse.ValueBool(), &resp.Diagnostics)
+	deletesAnyway := cmp.Or(e.plan, e.state).DeleteInUse.ValueBool()
+	tfutil.SetFlag(ctx, resp.Private, leaveIfUsedKey, mayLeave && !deletesAnyway, &resp.Diagnostics)
 }
 
 func (r *exchangeResource) resolve(

@@ -283,7 +283,8 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 		err = r.deleteQueues(ctx, &state, request, req.Private, &resp.Diagnostics)
 	}
 	if err == nil {
-		err = r.unbindFailureQueues(ctx, &state, tfutil.Load[[]rmqtopology.Binding](ctx, req.Private, sharedRoutesKey), &resp.Diagnostics)
+		sharedRoutes := tfutil.Load[[]rmqtopology.Binding](ctx, req.Private, sharedRoutesKey)
+		err = r.unbindFailureQueues(ctx, &state, sharedRoutes, &resp.Diagnostics)
 	}
 	if err != nil {
 		r.Runtime.AddRefusal(&resp.Diagnostics, "Could not delete the topic", err)

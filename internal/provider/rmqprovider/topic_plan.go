@@ -62,7 +62,9 @@ func (r *topicResource) resolveEdit(
 	plan.resetToConfig(config)
 	plan.refuseConflictingDelays(ctx, diags)
 	r.refuseIDs(plan, diags)
-	for _, f := range tfutil.UnusedLadder(plan.Name, plan.Retry, cmp.Or(state, &topicModel{}).HoldQueues, plan.HoldQueues) {
+
+	oldLadder := cmp.Or(state, &topicModel{}).HoldQueues
+	for _, f := range tfutil.UnusedLadder(plan.Name, plan.Retry, oldLadder, plan.HoldQueues) {
 		e.Found = append(e.Found, f.Named(rmqplan.WarningUnusedHoldQueues))
 	}
 

@@ -61,7 +61,7 @@ type Backlog struct {
 	HasNewLimit bool
 }
 
-// Effect says what happens to the messages. The title has the last sentences of a diagnostic's, and is "" in the usual case.
+// Effect says what happens to the messages. Its title has sentences for a diagnostic's title, or is "".
 func (b Backlog) Effect() topology.Finding {
 	var f topology.Finding
 	switch {

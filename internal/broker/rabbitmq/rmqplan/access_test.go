@@ -19,12 +19,24 @@ func TestAccess(t *testing.T) {
 		`Error: The object already exists|has user "u"|IMPORT`: {
 			Access{Object: user, ImportBlock: "IMPORT", Exists: true}.Check(), Access{Object: user}.Check(),
 		},
-		`Error: Two resources create one object|user "u"`:                       {Access{Object: user, IsCreatedTwice: true}.Check()},
-		`Error: A resource needs what this plan removes|from the user resource`: {Access{RemovedInUse: user}.Check()},
-		`Error: User "u" has open connections|plan revokes`:                     {disconnect("v", open), disconnect("w", open)},
-		`Error: User "u" has open connections|connected as "u"`:                 {disconnect("", open), disconnect("", nil)},
-		`Warning: User "u" does not exist`:                                      {Access{MissingUser: "u"}.Check()},
-		`Error: User "u" does not exist`:                                        {Access{MissingUser: "u", Disconnect: Disconnect{User: "old"}}.Check()},
+		`Error: Two resources create one object|user "u"`: {
+			Access{Object: user, IsCreatedTwice: true}.Check(),
+		},
+		`Error: A resource needs what this plan removes|from the user resource`: {
+			Access{RemovedInUse: user}.Check(),
+		},
+		`Error: User "u" has open connections|plan revokes`: {
+			disconnect("v", open), disconnect("w", open),
+		},
+		`Error: User "u" has open connections|connected as "u"`: {
+			disconnect("", open), disconnect("", nil),
+		},
+		`Warning: User "u" does not exist`: {
+			Access{MissingUser: "u"}.Check(),
+		},
+		`Error: User "u" does not exist`: {
+			Access{MissingUser: "u", Disconnect: Disconnect{User: "old"}}.Check(),
+		},
 		`Error: The provider would lock itself out|cannot delete it`: {
 			Access{Lockout: Lockout{User: "u", ProviderUser: "u", Deletes: true}}.Check(),
 			Access{Lockout: Lockout{User: "u", ProviderUser: "admin", Deletes: true}}.Check(),

@@ -35,8 +35,8 @@ type OwnExchange struct {
 
 // Judge refuses an exchange that apply would refuse, and explains a rename.
 func (o OwnExchange) Judge() Findings {
-	rejected := newRefusal("RabbitMQ refuses the exchange", fmt.Sprintf("Exchange %q in vhost %q cannot be created as %s: "+
-		"%s. Change type or extra_arguments, or enable the plugin that provides them.",
+	rejected := newRefusal("RabbitMQ refuses the exchange", fmt.Sprintf("Exchange %q in vhost %q cannot be created "+
+		"as %s: %s. Change type or extra_arguments, or enable the plugin that provides them.",
 		o.Name, o.VHost, o.Settings, o.Trial.Refusal))
 	inUse := newRefusal(fmt.Sprintf("Exchange %q cannot be changed while it is used", o.Name),
 		DescribeRecreateRefusal(o.VHost, o.Name, o.RecreatedUsers)+"."+o.Advice)

@@ -74,7 +74,8 @@ func (e Existing) Check(isCertain bool) Findings {
 		found = newRefusal(e.Object+" already exists", fmt.Sprintf("%s\nTo manage it, import it:\n%s\nor set "+
 			"adopt_existing = true. If only the address changed, add a moved block. If a list has shifted, also change "+
 			"count to for_each. If another configuration manages it, first run terraform state rm there. If the resource "+
-			"has create_before_destroy, or inherits it from a dependent resource, remove that setting.", e.Comparison, e.ImportBlock))
+			"has create_before_destroy, or inherits it from a dependent resource, remove that setting.",
+			e.Comparison, e.ImportBlock))
 	case e.Mismatch != "":
 		found = newRefusal(e.Object+" exists and cannot be adopted",
 			e.Comparison+"\nRabbitMQ cannot change these settings. "+e.Mismatch)

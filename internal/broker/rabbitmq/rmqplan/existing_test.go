@@ -13,7 +13,8 @@ func TestExistingAndUsedObjects(t *testing.T) {
 	b := rmqtopology.Binding{Source: "e", Destination: "q"}
 
 	queues := []rmqtopology.Queue{quorum(topology.Arguments{})}
-	limited := map[string]map[string]string{"q": quorum(topology.Arguments{"x-max-length": int64(5)}).Arguments.Canonical()}
+	limited := PlanArguments([]rmqtopology.Queue{quorum(topology.Arguments{"x-max-length": int64(5)})}, nil, nil)
+	ignoring := adopts.OfQueues("/", queues, limited, []string{"x-max-length"})
 
 	for want, found := range map[string]Findings{
 		`Error: Exchange "e" already exists|it is a, and|import {}`:  creates.OfExchange("/", "e", "a", "a").Check(true),
@@ -23,7 +24,7 @@ func TestExistingAndUsedObjects(t *testing.T) {
 		`Error: Binding from exchange "e" to "q" already|import {}`:  creates.OfBinding("/", b).Check(true),
 		`Warning: Binding from exchange "e" to "q" exists and is`:    adopts.OfBinding("/", b).Check(true),
 		`Error: Queue "q" exists and cannot be adopted|x-max-length`: adopts.OfQueues("/", queues, limited, nil).Check(true),
-		`Warning: Queue "q" exists and is adopted`:                   adopts.OfQueues("/", queues, limited, []string{"x-max-length"}).Check(true),
+		`Warning: Queue "q" exists and is adopted`:                   ignoring.Check(true),
 		"": creates.OfQueues("/", queues, nil, nil).Check(true),
 		`Error: Exchange "e" is still used|user|-target`:         CheckUsedExchange("/", "e", "user", false),
 		`Warning: Exchange "e" is still used|left on the broker`: CheckUsedExchange("/", "e", "user", true),

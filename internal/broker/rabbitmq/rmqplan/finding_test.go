@@ -9,9 +9,9 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// expect checks that the findings fold into one, whose text begins with want, or none if want is "". The text is "Error" or
-// "Warning", the attribute in brackets if there is one, and the summary. The detail must contain each part of want that
-// follows a "|".
+// expect checks that the findings fold into one, whose text begins with want, or none if want is "". The text is
+// "Error" or "Warning", the attribute in brackets if there is one, and the summary. The detail must contain each part
+// of want that follows a "|".
 func expect(t *testing.T, name string, found Findings, want string) {
 	t.Helper()
 	found = found.Fold()

@@ -26,8 +26,8 @@ const (
 	WarningForeignFailureQueue = "foreign_dead_end"
 )
 
-// checkTopicSettings warns of settings that are risky or have no effect. The spec states its queue type and its park mode. The
-// attribute of a warning may be nested, as in "retry.strategy".
+// checkTopicSettings warns of settings that are risky or have no effect. The spec states its queue type and its park
+// mode.
 func checkTopicSettings(spec rmqtopology.Spec) (found Findings) {
 	add := func(rule topology.Rule, f topology.Finding) {
 		f.Effect = fmt.Sprintf("Topic %q %s", spec.Topic, f.Effect)

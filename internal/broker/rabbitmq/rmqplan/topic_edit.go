@@ -21,8 +21,9 @@ type TopicEdit struct {
 	NewTargets      []string
 	ChangesManifest bool
 
-	// Inbound is a binding without a source to the topic. TurnsExclusive is set if the plan may turn exclusive_bindings on.
-	Inbound        rmqtopology.Binding
+	// Inbound is a binding without a source to the topic.
+	Inbound rmqtopology.Binding
+	// TurnsExclusive is set if the plan may turn exclusive_bindings on.
 	TurnsExclusive *Ownership
 	// Shards is set if the plan updates known queues.
 	Shards *ShardChange

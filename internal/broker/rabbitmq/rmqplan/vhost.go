@@ -41,7 +41,8 @@ type VHostFacts struct {
 // Check judges a vhost that the plan keeps or creates. [VHostRemoval] judges the queues of a removed one.
 func (v VHostFacts) Check() Findings {
 	// The broker does not show whether applications declare these queues without a type.
-	old := slices.DeleteFunc(slices.Clone(v.Lasting), func(q rmqtopology.Queue) bool { return string(q.Type) != v.OldType })
+	hasOtherType := func(q rmqtopology.Queue) bool { return string(q.Type) != v.OldType }
+	old := slices.DeleteFunc(slices.Clone(v.Lasting), hasOtherType)
 	hasOldType := newWarning("Existing queues have the old default type", fmt.Sprintf("In %s, the type stays %q for %s. "+
 		"After this change, an application that declares one of them without x-queue-type fails with 406 "+
 		"PRECONDITION_FAILED. Have applications state the type first.", v.Object, v.OldType, NameQueues(QueueNames(old))))

@@ -93,7 +93,7 @@ func (g *Gatherer) ObstaclesTo(
 }
 
 // Duplicates returns the other queues that get the same retries or dead letters as each new binding. It leaves out the
-// queues that the plan replaces, such as oldQueues. toFailureQueue is true for a dead-letter or parked queue's bindings.
+// queues that the plan replaces, such as oldQueues. toFailureQueue is true if they bind a dead-letter or parked queue.
 func (g *Gatherer) Duplicates(
 	ctx context.Context, vhost string, bindings []rmqtopology.Binding, oldQueues []string, toFailureQueue bool,
 ) (uses []rmqplan.BindingUse) {

@@ -146,7 +146,8 @@ func (g *QueueGatherer) readVHost(ctx context.Context) {
 	if !g.OK(err) {
 		return
 	}
-	g.Facts.VHost.Value, g.Facts.VHost.Known = rmqplan.VHost{Nodes: live.Nodes, DefaultQueueType: live.DefaultQueueType}, true
+	g.Facts.VHost.Value = rmqplan.VHost{Nodes: live.Nodes, DefaultQueueType: live.DefaultQueueType}
+	g.Facts.VHost.Known = true
 	if !g.edit.FitsCluster(live.Nodes) {
 		if nodes, err := g.Admin.View().CountNodes(ctx, g.edit.VHost); g.OK(err) {
 			g.Facts.ClusterSize = nodes
