@@ -1,9 +1,14 @@
 package rmqprovider_test
 
 import (
-"net/http"
-"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
-"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
 
 // hidingHashes returns a provider block for a proxy that lists users as RabbitMQ 4.4 does: with has_password in place

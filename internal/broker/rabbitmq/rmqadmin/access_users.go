@@ -13,16 +13,26 @@ type User struct {
 	// PasswordHash is empty if the user has no password, and nil if the broker does not show it.
 	PasswordHash     *string `json:"password_hash"`
 	HashingAlgorithm string  `json:"hashing_algorithm"`
+	// IsPasswordSet takes the place of the hash from RabbitMQ 4.4.
+	IsPasswordSet *bool `json:"has_password"`
 }
 
 // HasPassword is false if the user is known to have no password.
-func (u User) HasPassword() bool { return u.PasswordHash == nil || *u.PasswordHash != "" }
+func (u User) HasPassword() bool {
+	if u.IsPasswordSet != nil {
+		return *u.IsPasswordSet
+	}
+	return u.PasswordHash == nil || *u.PasswordHash != ""
+}
+
+// HidesPassword reports whether an update keeps the user's password only if it sends that password again.
+func (u User) HidesPassword() bool { return u.PasswordHash == nil && u.HasPassword() }
 
 func describeUser(name string) string { return fmt.Sprintf("user %q", name) }
 
 // Users lists all users, by name.
 func (c *Client) Users(ctx context.Context) (map[string]User, error) {
-	all, err := listAll[User](ctx, c, "users", "name,tags,password_hash,hashing_algorithm")
+	all, err := listAll[User](ctx, c, "users", "name,tags,password_hash,hashing_algorithm,has_password")
 	return indexByName(all, func(u User) string { return u.Name }), err
 }
 
@@ -38,7 +48,9 @@ func (c *Client) PutUser(ctx context.Context, u User, password string) error {
 	switch {
 	case password != "":
 		body["password"] = password
-	case u.PasswordHash == nil:
+	case !u.HasPassword():
+		body["password_hash"] = ""
+	case u.HidesPassword():
 		return fmt.Errorf(
 			"cannot update %s and keep its password: RabbitMQ does not show the hash; set the password in the same update",
 			describeUser(u.Name))

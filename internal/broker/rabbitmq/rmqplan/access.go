@@ -22,6 +22,8 @@ type Access struct {
 	Disconnect Disconnect
 	// LosesPassword is true if the plan replaces a user that has a password, and the configuration has none.
 	LosesPassword bool
+	// OmitsPassword is true if the configuration has no password for [Lockout.ResendsPassword].
+	OmitsPassword bool
 	// MissingUser names the user of permissions, if it neither exists nor is planned.
 	MissingUser string
 	// TooLong says why the broker would refuse the patterns of permissions.
@@ -37,7 +39,22 @@ func (a Access) Check() Findings {
 		refuseError("The provider would lock itself out", "", a.Lockout.Refuse()),
 		refuseError("The permissions are too long", "grants", a.TooLong),
 		a.checkCreate(), a.checkRemoval(), a.checkUser(), a.Disconnect.check(), noPassword.When(a.LosesPassword),
+		a.checkResentPassword(),
 	)
+}
+
+// checkResentPassword says that an update sends the configured password, and refuses it if there is none.
+func (a Access) checkResentPassword() Findings {
+	user := a.Lockout.User
+	const cause = "This RabbitMQ hides the hash of a password, and clears the password in an update that lacks it."
+
+	found := newWarning(fmt.Sprintf("User %q gets the configured password", user), "Apply sends password_wo with the "+
+		"new tags. "+cause+" Check that password_wo has the password that the user's applications log in with.")
+	if a.OmitsPassword {
+		found = newRefusal(fmt.Sprintf("User %q would lose its password", user),
+			cause+" To change the tags, set password_wo to the user's password.")
+	}
+	return found.At("password_wo").When(a.Lockout.ResendsPassword)
 }
 
 // checkCreate also refuses to replace an object under its own name: RabbitMQ would delete permissions that this plan
@@ -98,6 +115,8 @@ type Lockout struct {
 	Deletes            bool
 	SetsPassword       bool
 	DropsAdministrator bool
+	// ResendsPassword is true if the update must send the password again, because the broker hides its hash.
+	ResendsPassword bool
 	// PermissionsIn names the vhost in which a resource manages the user's permissions. No role may configure queues.
 	PermissionsIn string
 }
@@ -112,6 +131,9 @@ func (l Lockout) Refuse() error {
 	case l.SetsPassword:
 		return fmt.Errorf("the provider logs in as user %q and cannot change its password. Run as another "+
 			"administrator, or leave password_wo out", l.User)
+	case l.ResendsPassword:
+		return fmt.Errorf("the provider logs in as user %q, and this RabbitMQ changes its tags only together with its "+
+			"password. Run as another administrator", l.User)
 	case l.DropsAdministrator:
 		return fmt.Errorf(`the provider logs in as user %q, which needs the tag "administrator". Add it to tags, or `+
 			"run as another administrator", l.User)

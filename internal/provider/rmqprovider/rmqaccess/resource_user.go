@@ -128,12 +128,21 @@ func (r *userResource) write(ctx context.Context, plan, state *userModel, passwo
 	case !exists:
 		return fmt.Errorf("%s was deleted after the plan was made. Plan again to recreate it", plan)
 	}
-	if !plan.setsPassword(state, password) {
+
+	lockout := plan.update(ctx, providerUser, plan.setsPassword(state, password))
+	switch {
+	case lockout.SetsPassword:
+	case exists && tagSet(user.Tags).Equal(plan.Tags):
+		return nil
+	case user.HidesPassword():
+		lockout.ResendsPassword = true
+	default:
 		password = types.StringNull()
 	}
-	if err := plan.update(ctx, providerUser, !password.IsNull()).Refuse(); err != nil {
+	if err := lockout.Refuse(); err != nil {
 		return err
 	}
+
 	user.Tags = tfutil.StringsOf(ctx, plan.Tags)
 	return admin.PutUser(ctx, user, password.ValueString())
 }

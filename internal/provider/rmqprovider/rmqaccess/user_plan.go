@@ -65,6 +65,12 @@ func (r *userResource) gather(ctx context.Context, g *gatherer, e edit[userModel
 		g.facts.LosesPassword = state.HasPassword.ValueBool() && e.config.Password.IsNull()
 	case state != nil:
 		g.facts.Lockout = plan.update(ctx, providerUser, plan.setsPassword(state, e.config.Password))
+		if !g.facts.Lockout.SetsPassword && !plan.Tags.Equal(state.Tags) {
+			users, err := view.Users(ctx)
+			live, exists := users[state.Name.ValueString()]
+			g.facts.Lockout.ResendsPassword = g.OK(err) && exists && live.HidesPassword()
+			g.facts.OmitsPassword = e.config.Password.IsNull()
+		}
 	case !plan.Name.IsUnknown():
 		users, err := view.Users(ctx)
 		_, exists := users[plan.Name.ValueString()]
