@@ -114,6 +114,7 @@ func gatherBinding(ctx context.Context, g *rmqchange.Gatherer, e bindingEdit) (f
 	f.Ends = slices.Concat(
 		g.BindingEnd(ctx, "source", source, state != nil), g.BindingEnd(ctx, "destination", plan.destination(), state != nil),
 	)
+	f.Keys = []rmqplan.BindingKey{g.BindingKey(ctx, "routing_key", f.VHost, b)}
 	f.Renames, f.Denied = g.ObstaclesTo(ctx, f.VHost, []rmqtopology.Binding{b})
 
 	if state == nil || !state.VHost.Equal(plan.VHost) {

@@ -260,3 +260,26 @@ func TestPlanWithoutABrokerSaysWhatItDidNotCheck(t *testing.T) {
 	c = b.commandLine(strings.Replace(b.provider, fmt.Sprintf("%q", b.vhost), `"not-there-yet"`, 1) + orders(""))
 	tftest.Expect(t, c.Plan(), `Warning: Vhost "not-there-yet" does not exist`, "Create the vhost first, or in the same run")
 }
+
+func TestPlanRefusesTheRoutingKeysThatTheBrokerRefuses(t *testing.T) {
+	b := setup(t)
+	c := b.commandLine("")
+
+	for _, key := range []string{"#.a.#", "#.a.#.b.#", "#.#.#", "a#.b#.c#"} {
+		status, _ := rmqtest.Request(t, b.broker, "POST", b.path("bindings/%s/e/amq.topic/e/amq.fanout"),
+			map[string]string{"routing_key": key})
+
+		c.Configure(b.provider + fmt.Sprintf(`
+resource "redeliver_rabbitmq_binding" "wide" {
+  source           = "amq.topic"
+  destination      = "amq.direct"
+  destination_type = "exchange"
+  routing_key      = %q
+}`, key))
+		if status == http.StatusCreated {
+			c.Plan()
+		} else {
+			tftest.Expect(t, c.PlanFails(), "RabbitMQ refuses the routing key")
+		}
+	}
+}

@@ -26,8 +26,8 @@ func ListBindings(bindings []rmqtopology.Binding) string {
 type BindingFacts struct {
 	// Ends has the sources and destinations of the new bindings that the plan does not provide.
 	Ends []BindingEnd
-	// ByHeaders has the new elements of the attribute bindings whose exchange routes by arguments.
-	ByHeaders []rmqtopology.Binding
+	// Keys has the new bindings with the types of their exchanges.
+	Keys []BindingKey
 	// Denied has the new bindings that the provider's user may not create.
 	Denied []rmqtopology.Binding
 	// Duplicating has each new binding with the other queues that get the same retries or dead letters.
@@ -54,8 +54,8 @@ func (f BindingFacts) Check(vhost string) Findings {
 	for _, end := range f.Ends {
 		found = append(found, end.check()...)
 	}
-	for _, b := range f.ByHeaders {
-		found = append(found, checkInlineBinding(b))
+	for _, key := range f.Keys {
+		found = append(found, key.check()...)
 	}
 	for _, b := range f.Denied {
 		found = append(found, bindingDenied(vhost, b))

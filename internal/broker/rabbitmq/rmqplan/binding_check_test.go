@@ -57,3 +57,20 @@ func TestRenameTakesOverBindings(t *testing.T) {
 		}
 	}
 }
+
+func TestBindingKeys(t *testing.T) {
+	t.Parallel()
+	check := func(attribute, exchangeType, version, key string) Findings {
+		return BindingKey{rmqtopology.Binding{Source: "x", RoutingKey: key}, attribute, exchangeType, version}.check()
+	}
+
+	rules{
+		`Error[bindings]: RabbitMQ refuses the routing key|has 3 wildcards`: {
+			check("bindings", "topic", "4.3.5", "#.a.#.b.#"), check("bindings", "topic", "4.3.4", "#.a.#.b.#"),
+			check("bindings", "topic", "4.3.5", "#.a.#.b.*"), check("bindings", "direct", "4.3.5", "#.a.#.b.#"),
+		},
+		`Warning[bindings]: Queue "" gets every message`: {
+			check("bindings", "headers", "", ""), check("routing_key", "headers", "", ""),
+		},
+	}.check(t)
+}

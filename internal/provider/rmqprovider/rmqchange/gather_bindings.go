@@ -25,9 +25,7 @@ func (g *QueueGatherer) readNewBindings(ctx context.Context) {
 	for _, b := range e.NewBindings {
 		source := Object{Kind: rmqtopology.BindingToExchange, VHost: e.VHost, Name: b.Source}
 		f.Ends = append(f.Ends, g.BindingEnd(ctx, "bindings", source, e.UpdatesBindings)...)
-		if g.exchangeType(ctx, e.VHost, b.Source) == "headers" {
-			f.ByHeaders = append(f.ByHeaders, b)
-		}
+		f.Keys = append(f.Keys, g.BindingKey(ctx, "bindings", e.VHost, b))
 	}
 	f.Renames, f.Denied = g.ObstaclesTo(ctx, e.VHost, e.NewBindings)
 
@@ -64,6 +62,15 @@ func (g *Gatherer) BindingEnd(ctx context.Context, attribute string, o Object, i
 		return nil
 	}
 	return []rmqplan.BindingEnd{end}
+}
+
+// BindingKey reads the type of a new binding's exchange, and the broker's version.
+func (g *Gatherer) BindingKey(ctx context.Context, attribute, vhost string, b rmqtopology.Binding) rmqplan.BindingKey {
+	key := rmqplan.BindingKey{Binding: b, Attribute: attribute, ExchangeType: g.exchangeType(ctx, vhost, b.Source)}
+	if view, err := g.ViewForChecks(); err == nil {
+		key.Version, _ = view.Version(ctx) // cached since the provider was configured
+	}
+	return key
 }
 
 // ObstaclesTo returns the pending renames whose old exchanges new bindings use, and the bindings for which the
