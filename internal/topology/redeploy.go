@@ -96,7 +96,7 @@ func (b Brokers) RedeployFor(c Rollout) Redeploy {
 
 func (b Brokers) upgradeSteps(c Rollout) []string {
 	broker, _ := b.Find(c.After.Broker) // a decoded manifest has a known broker
-	if broker.UpgradeSteps == nil || c.Before.Broker != c.After.Broker {
+	if broker.UpgradeSteps == nil {
 		return nil
 	}
 	return broker.UpgradeSteps(c.Before, c.After)

@@ -97,7 +97,8 @@ sqs = { endpoint = %q, region = "eu-west-1", account_id = "000000000000", access
 	w.Provider = fmt.Sprintf(`nats = { url = "nats://%s" }`+sqs, unused.Listener.Addr(), used.URL)
 	w.Configure(`resource "redeliver_sqs_dead_letter_queue" "a" { topic = "a" }`).Run(true, "plan")
 	t.Setenv("REDELIVER_RABBITMQ_ENDPOINTS", used.URL)
-	w.Configure(`resource "redeliver_rabbitmq_dead_letter_queue" "a" { topic = "a" }`).PlanFails().Says("Invalid RabbitMQ configuration", "REDELIVER_RABBITMQ_ENDPOINTS")
+	w.Configure(`resource "redeliver_rabbitmq_dead_letter_queue" "a" { topic = "a" }`).PlanFails().
+		Says("Invalid RabbitMQ configuration", "REDELIVER_RABBITMQ_ENDPOINTS").Omits("was not checked")
 	if n := connections.Load(); n > 0 {
 		t.Errorf("an unused broker saw %d connection events", n)
 	}

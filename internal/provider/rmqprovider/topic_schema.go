@@ -84,7 +84,7 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 				MarkdownDescription: "How a consumer that retries in place parks a message: `publish` publishes it to the parked " +
 					"queue, or dead-letters it if the consumer may not write, and `reject` dead-letters it. Defaults to " +
 					"`publish` if the topic has a parked queue and its `dead_letter_via` is `publish`, unless it acknowledges " +
-					"`unused_parked_queue`. Otherwise it defaults to `reject`. " +
+					"`unused_parked_queue`, and otherwise to `reject`. " +
 					"With the strategy `republish`, consumers always publish if there is a parked queue.",
 			},
 			"delivery_limit": schema.Int64Attribute{

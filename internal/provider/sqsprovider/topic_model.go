@@ -41,9 +41,10 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 			"retention": schema.StringAttribute{
 				Optional: true, Computed: true, Validators: tfutil.DurationValidators(),
 				MarkdownDescription: describeRetention() + "Defaults to the dead-letter queue's retention, or to `" +
-					topology.FormatDuration(sqstopology.MaxRetention) + "` without one. Null means `" +
+					topology.FormatDuration(sqstopology.MaxRetention) + "` without one; with `adopt_existing`, an existing " +
+					"queue keeps its retention. Null means `" +
 					topology.FormatDuration(sqstopology.DefaultRetention) + "`, which is the default under `custom` and " +
-					"the lowest default of a FIFO queue. With `adopt_existing`, an existing queue keeps its retention.",
+					"the lowest default of a FIFO queue.",
 			},
 			"name": schema.StringAttribute{
 				Required: true, MarkdownDescription: "The name of the topic and its work queue; " +

@@ -74,7 +74,7 @@ func CheckUsedExchange(vhost, name, users string, isUpdatePlan bool) Findings {
 			detail+LeftInPlaceNote+"To delete it, remove them first or set delete_in_use = true.")}
 	default:
 		return Findings{newRefusal(summary, detail+"Remove these first, or apply delete_in_use = true before the "+
-			"destroy. Messages published to the exchange are then lost."+DestroyFirstAdvice)}.untilPlanned()
+			"destroy. Messages published to the exchange are then lost."+DestroyFirstAdvice)}.provisional()
 	}
 }
 

@@ -53,6 +53,9 @@ func (fs Findings) Fold() (folded Findings) {
 			ids := each.Map(group, func(hazard topology.Finding) string { return hazard.ID() })
 			f.Effect += fmt.Sprintf("\nTo accept this, set acknowledge_warnings = [%s].", quoteDistinct(ids))
 		}
+		if f.IsProvisional && f.Rule != "" {
+			f.Effect += "\n" + findings.UnseenResourceAdvice
+		}
 		folded = append(folded, f)
 	}
 	return folded
@@ -74,20 +77,12 @@ func (fs Findings) asOneCause() Findings {
 	return fs
 }
 
-// untilPlanned marks findings that a resource which Terraform has not planned yet may remove.
-func (fs Findings) untilPlanned() Findings {
+// provisional marks findings that a resource which Terraform has not planned yet may remove.
+func (fs Findings) provisional() Findings {
 	for i := range fs {
 		fs[i].IsProvisional = true
 	}
 	return fs
-}
-
-// provisional is [Findings.untilPlanned] for a check that depends on policies or routes.
-func (fs Findings) provisional() Findings {
-	for i := range fs {
-		fs[i].Fix = topology.Sentences(fs[i].Fix, findings.UnseenResourceAdvice)
-	}
-	return fs.untilPlanned()
 }
 
 func newRefusal(title, detail string) topology.Finding {

@@ -67,3 +67,13 @@ func TestHazardsOfOneCauseFoldWithTheNamesThatAreNotAcknowledged(t *testing.T) {
 		`Warning: Expires|Queue "a" expires.|2 more: "b", "d".|acknowledge_warnings = ["policy:p", "policy:s"].`)
 	expect(t, "all", found.Unacknowledged([]string{"policy"}), "")
 }
+
+func TestAdviceOnOtherResourcesEndsAFoldedHazardOnce(t *testing.T) {
+	t.Parallel()
+	found := Findings{newHazard(WarningPolicy, "Deletes", "A TTL."), newHazard(WarningPolicy, "Deletes", "A limit.")}
+
+	detail := found.provisional().Fold()[0].Effect
+	if strings.Count(detail, "depends_on") != 1 || !strings.HasSuffix(detail, "that resource.") {
+		t.Errorf("the detail is %q", detail)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/findings"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/judge"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
@@ -50,8 +51,8 @@ func (r Resource) checkPolicies(f Facts) Findings {
 		judged := r.judged(q, f)
 		if r.Spec != nil {
 			if err := r.Spec.CheckConsumerTimeout(q.Effects(f.Policies.Value, judged.LivePolicy)); err != nil {
-				refusal := newRefusal("A policy shortens the consumer timeout", "").Because(err).At("retry")
-				return Findings{refusal}.provisional()
+				refusal := newRefusal("A policy shortens the consumer timeout", findings.UnseenResourceAdvice)
+				return Findings{refusal.Because(err).At("retry")}.provisional()
 			}
 		}
 

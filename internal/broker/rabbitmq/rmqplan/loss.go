@@ -22,6 +22,8 @@ type Loss struct {
 	VHost  string
 	Queues []string
 	Action string
+	// IsOfTopic is true if they are a topic's queues, which its consumers drain.
+	IsOfTopic bool
 	// Accepted is true if delete_non_empty is set.
 	Accepted bool
 	// MayBeAdopted is true if the replacement would adopt the queue under create_before_destroy, which a plan cannot see.
@@ -137,7 +139,9 @@ func (l Loss) refusal(depths []Depth) topology.Finding {
 		advice = fmt.Sprintf("Drain it first, or set on_argument_change = %q to keep the messages, or delete_non_empty = "+
 			"true to lose them.", OnChangeMigrate)
 	}
-	advice += "\nredeliver dlq replay or dlq move drains a dead-letter queue."
+	if !l.IsOfTopic {
+		advice += "\nredeliver dlq replay or dlq move drains a dead-letter queue."
+	}
 	return newRefusal(fmt.Sprintf("Queue %q holds messages", depths[0].Queue),
 		fmt.Sprintf("In vhost %q %s, and this plan %s %s. %s", l.VHost, listDepths(depths), l.Action, pronoun, advice))
 }

@@ -90,7 +90,7 @@ func CheckRisks(vhost string, c impact.Change, risks []impact.Risk, isDelete boo
 }
 
 func describeRisks(vhost string, c impact.Change, group []impact.Risk, isDelete bool) string {
-	const maxListed = 10
+	const maxListed = 3
 	var text strings.Builder
 	fmt.Fprintf(&text, "After %s in vhost %q:\n", c, vhost)
 	for _, risk := range group[:min(len(group), maxListed)] {

@@ -22,7 +22,7 @@ func TestRisks(t *testing.T) {
 		{impact.Surprise, false, false, "Warning: The policy may not do"},
 	} {
 		risks := slices.Repeat([]impact.Risk{{Kind: test.kind, Accepted: test.accepted, Problem: "p", Fix: "Fix"}}, 12)
-		expect(t, "risks", CheckRisks("/", impact.Change{Old: "p"}, risks, test.isDelete), test.want+"|- p\n- and 2 more")
+		expect(t, "risks", CheckRisks("/", impact.Change{Old: "p"}, risks, test.isDelete), test.want+"|- p\n- and 9 more")
 	}
 	other := []impact.Risk{{Kind: impact.Discards, OtherPolicy: "q"}}
 	expect(t, "another's risk", CheckRisks("/", impact.Change{Old: "p"}, other, false),

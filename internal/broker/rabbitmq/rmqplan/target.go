@@ -34,12 +34,12 @@ func (t Target) Check() Findings {
 			When(hasOtherSources)
 	case hasOtherSources:
 		return Findings{newRefusal(summary, detail+"Delete or change them first. To lose their dead letters, apply "+
-			"delete_non_empty = true before the destroy."+DestroyFirstAdvice)}.untilPlanned()
+			"delete_non_empty = true before the destroy."+DestroyFirstAdvice)}.provisional()
 	default:
 		return Findings{newWarning(summary, detail+
 			"Apply fails unless this plan also deletes or replaces all of them (terraform apply -replace=ADDRESS), "+
 			"and topics deleted before the failure stay deleted. To lose their dead letters in the meantime, set "+
-			"delete_non_empty = true.")}.untilPlanned()
+			"delete_non_empty = true.")}.provisional()
 	}
 }
 

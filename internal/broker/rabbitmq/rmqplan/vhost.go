@@ -79,7 +79,7 @@ func (v VHostRemoval) Check() Findings {
 			"resource, move the topics there, and then remove this one.", v.Name, NameQueues(v.Queues)))}
 	case len(v.InUse) > 0 && !v.IsUpdatePlan:
 		return Findings{newRefusal(summary, fmt.Sprintf("This plan destroys vhost %q, which still has %s in use. %s.",
-			v.Name, NameQueues(v.InUse), BusyVHostAdvice)+DestroyFirstAdvice)}.untilPlanned()
+			v.Name, NameQueues(v.InUse), BusyVHostAdvice)+DestroyFirstAdvice)}.provisional()
 	case len(v.InUse) > 0:
 		return Findings{newWarning(summary, fmt.Sprintf("This plan destroys vhost %q, which has %s in use. Apply refuses "+
 			"unless this plan destroys these queues too.", v.Name, NameQueues(v.InUse)))}

@@ -19,6 +19,8 @@ type Connection struct {
 	// report it.
 	Unreachable error
 	ReportOnce  sync.Once
+	// IsRefused is true if that error has failed the run, as a wrong password does.
+	IsRefused bool
 }
 
 var (

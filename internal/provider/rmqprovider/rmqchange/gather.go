@@ -24,8 +24,8 @@ func (rt *Runtime) Gatherer() *Gatherer { return &Gatherer{Runtime: rt} }
 
 // OK reports whether a read has succeeded, and notes the gap if not.
 func (g *Gatherer) OK(err error) bool {
-	// A plan refuses a missing configuration by itself, and an apply's writes report their own errors.
-	isReportedElsewhere := errors.Is(err, errNotConfigured) || g.Applying.Load()
+	// A plan refuses a missing or wrong configuration by itself, and an apply's writes report their own errors.
+	isReportedElsewhere := errors.Is(err, errNotConfigured) || g.IsRefused || g.Applying.Load()
 	if err == nil || isReportedElsewhere {
 		return err == nil
 	}

@@ -135,6 +135,7 @@ func (g *QueueGatherer) noteMembers(err error) {
 
 func (g *QueueGatherer) countMessages(ctx context.Context) {
 	d := &g.Facts.Deletion
+	d.IsOfTopic = g.edit.Topic != nil
 	mustBeEmpty := !d.Accepted && !d.MayBeAdopted
 
 	read := (*rmqadmin.View).NonEmptyQueues

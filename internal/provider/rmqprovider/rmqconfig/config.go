@@ -97,6 +97,7 @@ func (rt *Runtime) pingDeferred(ctx context.Context, diags *diag.Diagnostics) {
 	rt.pingOnce.Do(func() {
 		rt.ping(ctx, *settings, func(setting string, err error) {
 			rt.Unreachable = err
+			rt.IsRefused = true
 			rt.ReportOnce.Do(func() {
 				diags.AddError("Invalid RabbitMQ configuration", settings.Source(setting)+": "+err.Error()+".")
 			})

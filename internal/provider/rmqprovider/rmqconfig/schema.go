@@ -107,8 +107,8 @@ func Schema() schema.Attribute {
 			"max_retries": schema.Int64Attribute{
 				Optional: true,
 				MarkdownDescription: env("max_retries", fmt.Sprintf("The number of retries, with backoff, "+
-					"after a connection error or a 429 or 5xx response; `0` disables retries. If no endpoint answers "+
-					"for long, requests try only once until one gets an answer. Defaults to `%d`.", rmqadmin.DefaultMaxRetries)),
+					"after a connection error or a 429 or 5xx response; `0` disables retries, and so does a long "+
+					"silence of all endpoints until one answers. Defaults to `%d`.", rmqadmin.DefaultMaxRetries)),
 			},
 		},
 	}

@@ -2,6 +2,7 @@ package impact
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -228,5 +229,16 @@ func TestRisks(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestOneRiskNamesAllLimitsWithAFixForAll(t *testing.T) {
+	t.Parallel()
+	risks := vhost().Risks(put("p", "^failed$", 0, `'max-length':4,'message-ttl':5`), nil)
+
+	i := slices.IndexFunc(risks, func(r Risk) bool { return r.Kind == Discards })
+	if i < 0 || !strings.Contains(risks[i].Problem, "max-length = 4 and message-ttl = 5") ||
+		strings.Contains(risks[i].Fix, "overflow") {
+		t.Errorf("the risks are %+v", risks)
 	}
 }

@@ -169,19 +169,39 @@ func (a *analysis) findNewLoss(before, after settings) (problem, fix string) {
 		(definitions.HintsOf(after.Name).Hold || a.cycle(before, func(settings) bool { return true }) != nil) {
 		return "loses its message TTL, so retries wait in it forever", "Keep message-ttl"
 	}
-	oldLimits, newLimits := a.lossyLimits(before), a.lossyLimits(after)
+	return describeNewLimits(a.lossyLimits(before), a.lossyLimits(after))
+}
+
+// describeNewLimits describes the new or lower limits that discard messages for the same reason as the first.
+func describeNewLimits(oldLimits, newLimits map[string]lossyLimit) (problem, fix string) {
+	var settings []string
+	var reason string
+
 	for _, key := range slices.Sorted(maps.Keys(newLimits)) {
-		if limit, hadLimit := oldLimits[key]; !hadLimit || newLimits[key].value < limit.value {
-			return fmt.Sprintf(
-					"discards messages at %s = %d, because %s",
-					rmqtopology.PolicyKey(key),
-					newLimits[key].value,
-					newLimits[key].reason,
-				),
-				newLimits[key].fix
+		limit := newLimits[key]
+		if old, hadLimit := oldLimits[key]; hadLimit && limit.value >= old.value {
+			continue
 		}
+
+		switch reason {
+		case "":
+			reason = limit.reason
+			fix = limit.fix
+		case limit.reason:
+			if fix != limit.fix {
+				fix = routeFix // a route is the one fix that suits all limits
+			}
+		default:
+			continue
+		}
+		settings = append(settings, fmt.Sprintf("%s = %d", rmqtopology.PolicyKey(key), limit.value))
 	}
-	return "", ""
+
+	if len(settings) == 0 {
+		return "", ""
+	}
+	return fmt.Sprintf("discards messages at %s, because %s", strings.Join(settings, " and "), reason),
+		"If the policy is not meant for these queues, exclude them from pattern. " + fix
 }
 
 // lossyLimit is a limit at which a queue discards messages.
