@@ -295,3 +295,29 @@ func TestARefusedEditHasOnlyItsRefusal(t *testing.T) {
 	tftest.Expect(t, out, `Error: Queue "orders" cannot be migrated`)
 	tftest.ExpectNot(t, out, "Warning:", "ignore_arguments")
 }
+
+func TestArrivalsAreUnknownWithoutRates(t *testing.T) {
+	b := setup(t)
+	b.broker = rmqtest.Dedicated(t, rmqtest.Options{Config: []string{"management.rates_mode = none"}})
+	b.vhost = rmqtest.VHost(t, b.broker)
+	b.provider = b.block(fmt.Sprintf("amqp_endpoints = [%q]", b.amqpEndpoint()))
+	c := b.commandLine(b.provider + boundOrders(""))
+	c.Apply()
+
+	c.Configure(b.provider + renamedOrders(""))
+	c.Apply()
+	b.runJob("orders", 0, 50)
+	c.Configure(b.provider + renamedOrders(acknowledgement(t, c.Plan())))
+	c.Apply()
+	b.holdsEach("sales", 50)
+
+	consumer := rmqtest.Channel(t, b.broker, b.vhost)
+	_, err := consumer.Consume("sales", "", true, false, false, false, nil)
+	testkit.Must(t, err)
+	tftest.Expect(t, c.ApplyFails("-destroy"), `"sales"`, "may still get messages", "Stop its consumers")
+	b.mustExist("queues/%s/sales")
+
+	testkit.Must(t, consumer.Close())
+	c.Apply("-destroy")
+	b.mustBeGone("queues/%s/sales")
+}

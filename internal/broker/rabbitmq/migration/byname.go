@@ -53,7 +53,7 @@ const (
 	// NameIdle means that only our own consumers run, and that the statistics show no messages. These consumers notice a
 	// missing queue, but RabbitMQ confirms and drops a message that is on its way when the queue is deleted.
 	NameIdle
-	// NameUsed means that messages arrive, or that consumers of another library run.
+	// NameUsed means that messages arrive or may arrive unseen, or that consumers of another library run.
 	NameUsed
 )
 
@@ -81,7 +81,7 @@ func UseOfName(ctx context.Context, o Options) (NameUse, error) {
 	if len(consumers) == 0 {
 		return NameUnused, nil
 	}
-	if slices.ContainsFunc(consumers, func(c rmqadmin.Consumer) bool { return !c.IsOurs }) {
+	if slices.ContainsFunc(consumers, func(c rmqadmin.Consumer) bool { return !c.IsOurs }) || m.Client.KeepsNoRates() {
 		return NameUsed, nil
 	}
 
@@ -103,8 +103,9 @@ func (d *drain) watchTime(ctx context.Context, inBacklog, hasConsumers bool) tim
 	}
 	var wait time.Duration
 	published, _ := d.Client.PublishedByName(ctx, d.VHost) // the statistics are only a hint
+	mayBePublished := published.Lately > 0 || d.Client.KeepsNoRates()
 	switch {
-	case inBacklog, published.Lately > 0 && d.Queue.Role == topology.RoleWork:
+	case inBacklog, mayBePublished && d.Queue.Role == topology.RoleWork:
 		wait = longWatchTime
 	case hasConsumers:
 		wait = shortWatchTime

@@ -18,6 +18,8 @@ type Broker struct {
 	// StatisticsDisabled is true if the broker keeps no message statistics. Queue depths then come only from listing
 	// queues with enable_queue_totals.
 	StatisticsDisabled bool
+	// KeepsNoRates is true with rates_mode = none. The broker then counts a queue's messages, but not their arrivals.
+	KeepsNoRates bool
 	// Queues and Exchanges count the objects that the user could see in all vhosts at the first Ping.
 	Queues, Exchanges int
 
@@ -39,6 +41,7 @@ type wireOverview struct {
 	ClusterName     string `json:"cluster_name"`
 	Node            string `json:"node"`
 	DisableStats    bool   `json:"disable_stats"`
+	RatesMode       string `json:"rates_mode"`
 	ObjectTotals    struct {
 		Queues    int `json:"queues"`
 		Exchanges int `json:"exchanges"`
@@ -84,6 +87,7 @@ func (c *Client) Ping(ctx context.Context) (Broker, error) {
 	b := Broker{
 		Version: overview.RabbitMQVersion, ClusterName: overview.ClusterName, Node: overview.Node,
 		StatisticsDisabled: overview.DisableStats,
+		KeepsNoRates:       overview.RatesMode == "none" && !overview.DisableStats,
 		Queues:             overview.ObjectTotals.Queues, Exchanges: overview.ObjectTotals.Exchanges,
 		listeners: overview.Listeners,
 	}

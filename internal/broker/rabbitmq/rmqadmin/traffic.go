@@ -54,8 +54,16 @@ func (c *Client) PublishedTo(ctx context.Context, vhost, queue string) (Publishe
 	return c.published(ctx, "queues", vhost, queue)
 }
 
-// GetsMessages reports whether clients may still be publishing to a queue.
+// KeepsNoRates is [Broker.KeepsNoRates]. The counts of this file are then 0, and say nothing.
+func (c *Client) KeepsNoRates() bool { return c.cachedBroker().KeepsNoRates }
+
+// GetsMessages reports whether clients may still be publishing to a queue, and its consumers hide that.
 func (c *Client) GetsMessages(ctx context.Context, vhost, queue string) (bool, error) {
+	if c.KeepsNoRates() {
+		consumers, err := c.ConsumerCount(ctx, vhost, queue)
+		return consumers > 0, err
+	}
+
 	response, err := c.readCounters(ctx, tenMinutes(), "queues", vhost, queue)
 	return response.Stats.ToQueue.Samples.isFlowing(), err
 }
@@ -97,9 +105,18 @@ func (c *Client) published(ctx context.Context, kind, vhost, name string) (p Pub
 }
 
 // FlowError says that a queue was not deleted, because messages still arrive.
-type FlowError struct{ VHost, Queue string }
+type FlowError struct {
+	VHost, Queue string
+	// IsUnknown is true if the broker does not show arrivals, and consumers keep them out of the queue's count.
+	IsUnknown bool
+}
 
 func (e *FlowError) Error() string {
+	if e.IsUnknown {
+		return fmt.Sprintf("queue %q in vhost %q may still get messages, which RabbitMQ would drop without it. With "+
+			"rates_mode = none, only the queue's count shows them. Stop its consumers, so that they stay there",
+			e.Queue, e.VHost)
+	}
 	return fmt.Sprintf("queue %q in vhost %q still gets messages, and RabbitMQ would drop them without it",
 		e.Queue, e.VHost)
 }
@@ -112,8 +129,12 @@ const (
 )
 
 // AwaitQuiet returns once no messages flow to the queues, and at once if none did lately. It returns a [*FlowError] if
-// messages keep arriving.
+// messages keep arriving, or may do so unseen.
 func (c *Client) AwaitQuiet(ctx context.Context, vhost string, queues ...string) error {
+	if c.KeepsNoRates() {
+		return c.requireNoConsumers(ctx, vhost, queues)
+	}
+
 	start := time.Now()
 	// The map has each queue's count at the end of stopTime.
 	finalCounts := map[string]int64{}
@@ -149,6 +170,19 @@ func (c *Client) AwaitQuiet(ctx context.Context, vhost string, queues ...string)
 			return fmt.Errorf("checking that queue %q gets no more messages: %w", queues[0], err)
 		}
 	}
+}
+
+func (c *Client) requireNoConsumers(ctx context.Context, vhost string, queues []string) error {
+	for _, queue := range queues {
+		consumers, err := c.ConsumerCount(ctx, vhost, queue)
+		if err != nil {
+			return err
+		}
+		if consumers > 0 {
+			return &FlowError{VHost: vhost, Queue: queue, IsUnknown: true}
+		}
+	}
+	return nil
 }
 
 // sum adds up counters that cover the same period. A counter without samples is 0.

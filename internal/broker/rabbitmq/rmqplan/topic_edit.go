@@ -68,7 +68,7 @@ type TopicFacts struct {
 type Use struct {
 	VHost, Queue string
 	Consumers    int
-	// HasTraffic is true if the topic had traffic in the last minute.
+	// HasTraffic is true if the topic had traffic in the last minute, or the broker does not show that.
 	HasTraffic bool
 }
 

@@ -90,7 +90,7 @@ func (r *policyResource) awaitQuiet(ctx context.Context, queues []rmqchange.Obje
 
 	for _, queue := range queues {
 		err := r.Runtime.AwaitQuiet(ctx, queue)
-		if flow, isFlowing := errors.AsType[*rmqadmin.FlowError](err); isFlowing {
+		if flow, isFlowing := errors.AsType[*rmqadmin.FlowError](err); isFlowing && !flow.IsUnknown {
 			return fmt.Errorf("queue %q in vhost %q still gets messages, so its topic cannot be deleted, and it needs the "+
 				"policy. The policy was not changed. Stop the topic's publishers, and apply again", flow.Queue, flow.VHost)
 		}

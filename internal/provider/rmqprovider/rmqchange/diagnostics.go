@@ -44,8 +44,8 @@ func (rt *Runtime) AddRefusal(diags *diag.Diagnostics, summary string, err error
 	if errors.As(err, new(*rmqadmin.DeadLetterTargetError)) {
 		err = fmt.Errorf("%w.\nIf those queues are topics in this configuration, replace them in the same run: terraform apply -replace=%s.NAME", err, TopicTypeName)
 	}
-	isFlowing := errors.As(err, new(*rmqadmin.FlowError))
-	if isFlowing {
+	flow, isFlowing := errors.AsType[*rmqadmin.FlowError](err)
+	if isFlowing && !flow.IsUnknown {
 		err = fmt.Errorf("%w. The topic was not changed. Stop its publishers, or first remove its bindings and let it "+
 			"drain. Then apply again.\n%s", err, strings.TrimSuffix(tfutil.HandoverAdvice, "."))
 	}

@@ -207,7 +207,7 @@ func (g *QueueGatherer) countTraffic(ctx context.Context, queues []rmqplan.Owned
 	e, f := g.edit, &g.Facts.Topic
 	f.Use.HasTraffic = f.Use.Consumers > 0 && slices.ContainsFunc(queues, func(q rmqplan.OwnedQueue) bool {
 		stats, _ := g.Admin.Stats(ctx, q.VHost, q.Name)
-		return stats.History.Published.Increase()+stats.History.Acked > 0
+		return g.Admin.KeepsNoRates() || stats.History.Published.Increase()+stats.History.Acked > 0
 	})
 	if f.Use.HasTraffic || e.Topic.AllowsLossByName {
 		return

@@ -44,7 +44,7 @@ func (rt *Runtime) useOfName(ctx context.Context, vhost string, s rmqplan.Step) 
 	}
 
 	published, err := rt.Admin.PublishedByName(ctx, vhost)
-	if published.Total > 0 {
+	if published.Total > 0 || rt.Admin.KeepsNoRates() {
 		return migration.NameUsed, nil
 	}
 	return migration.NameUnused, err
