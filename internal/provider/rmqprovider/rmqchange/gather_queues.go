@@ -90,12 +90,15 @@ func (g *QueueGatherer) try(ctx context.Context) bool {
 
 // Verdict returns the verdict with these findings, and with the checks that other resources can change.
 func (g *QueueGatherer) Verdict(found rmqplan.Findings) Verdict {
-	e, facts := g.edit, g.Facts
-
-	// The verdict is kept until the plan ends, so it must not hold a copy of all policies, or the request's context.
+	// Those checks are kept until the plan ends, so they get only what they need. That excludes a copy of all policies,
+	// and the request's context.
+	e := &rmqplan.Edit{Resource: g.edit.Resource, IsKnown: g.edit.IsKnown}
+	facts := rmqplan.EditFacts{Facts: g.Facts.Facts, Target: g.Facts.Target}
+	facts.Topic.FailureQueues = g.Facts.Topic.FailureQueues
 	facts.Policies.Value = nil
 	facts.Routes = nil
 	facts.IsUnbound = nil
+	facts.IsManaged = nil
 
 	v := Verdict{Gaps: g.Gaps, Findings: found, Acknowledged: e.Acknowledged}
 	v.Open = func(ctx context.Context, g *Gatherer) rmqplan.Findings {
@@ -106,8 +109,8 @@ func (g *QueueGatherer) Verdict(found rmqplan.Findings) Verdict {
 		v.Queues = QueueObjects(e.VHost, rmqplan.QueueNames(e.Objects.Queues))
 		v.Subject = fmt.Sprintf("queue %q", v.Queues[0].Name)
 	}
-	if e.Target != nil {
-		v.Subject = fmt.Sprintf("queue %q", e.Target.Queue)
+	if facts.Target != nil {
+		v.Subject = fmt.Sprintf("queue %q", facts.Target.Queue)
 	}
 	return v
 }
