@@ -368,7 +368,7 @@ func TestImportDoesNotRecreateAQueue(t *testing.T) {
 		reimport(map[string]string{"redeliver_rabbitmq_dead_letter_queue.orders": "orders"})
 		const adopt, migrate = "adopt_existing = true", `on_argument_change = "migrate"`
 		tftest.Expect(t, c.PlanFails(), `Queue "orders-dlq" is imported and would be replaced`,
-			"set "+adopt, "set "+migrate)
+			"set "+migrate, "set "+adopt)
 		c.Edit("adopt_existing = false", adopt)
 		tftest.Expect(t, c.Plan(), "1 to change")
 		c.Edit(adopt, migrate)
