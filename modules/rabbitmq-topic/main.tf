@@ -34,8 +34,11 @@ locals {
 }
 
 resource "redeliver_rabbitmq_dead_letter_queue" "this" {
-  vhost = var.vhost
-  topic = var.name
+  vhost        = var.vhost
+  topic        = var.name
+  retention    = var.dead_letter.retention
+  max_length   = var.dead_letter.max_length
+  merge_policy = var.merge_policy
 
   on_argument_change          = var.on_argument_change
   acknowledge_warnings        = local.warnings.dead_letter
@@ -49,8 +52,11 @@ resource "redeliver_rabbitmq_dead_letter_queue" "this" {
 resource "redeliver_rabbitmq_parked_queue" "this" {
   count = var.parked_queue ? 1 : 0
 
-  vhost = var.vhost
-  topic = var.name
+  vhost        = var.vhost
+  topic        = var.name
+  retention    = var.parked.retention
+  max_length   = var.parked.max_length
+  merge_policy = var.merge_policy
 
   on_argument_change          = var.on_argument_change
   acknowledge_warnings        = local.warnings.parked
@@ -64,9 +70,10 @@ resource "redeliver_rabbitmq_parked_queue" "this" {
 resource "redeliver_rabbitmq_hold_ladder" "this" {
   count = local.has_ladder ? 1 : 0
 
-  vhost  = var.vhost
-  topic  = var.name
-  delays = slice(local.delays, 0, min(length(local.delays), var.retry.max_retries))
+  vhost        = var.vhost
+  topic        = var.name
+  delays       = slice(local.delays, 0, min(length(local.delays), var.retry.max_retries))
+  merge_policy = var.merge_policy
 
   acknowledge_warnings        = local.warnings.ladder
   timeouts                    = var.timeouts == null ? null : { update = var.timeouts.update }
@@ -89,6 +96,9 @@ resource "redeliver_rabbitmq_topic" "this" {
   parked_queue      = one(redeliver_rabbitmq_parked_queue.this[*].name)
   park              = var.parked_queue ? "publish" : null
   delivery_limit    = var.delivery_limit
+  max_length        = var.max_length
+  max_length_bytes  = var.max_length_bytes
+  message_ttl       = var.message_ttl
   extra_arguments   = var.extra_arguments
   settings_via      = var.settings_via
   merge_policy      = var.merge_policy

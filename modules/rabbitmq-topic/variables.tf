@@ -81,8 +81,40 @@ variable "delete_non_empty" {
   nullable    = false
 }
 
+variable "max_length" {
+  description = "How many messages may wait in the work queue. A full queue rejects new messages."
+  type        = number
+  default     = null
+}
+
+variable "max_length_bytes" {
+  description = "The same limit for the total size of the messages' bodies."
+  type        = number
+  default     = null
+}
+
+variable "message_ttl" {
+  description = "How long a message may wait in the work queue before it is dead-lettered, such as 1h."
+  type        = string
+  default     = null
+}
+
+variable "dead_letter" {
+  description = "How long the dead-letter queue keeps a message, such as 14d, and how many it takes."
+  type        = object({ retention = optional(string), max_length = optional(number) })
+  default     = {}
+  nullable    = false
+}
+
+variable "parked" {
+  description = "The same limits for the parked queue."
+  type        = object({ retention = optional(string), max_length = optional(number) })
+  default     = {}
+  nullable    = false
+}
+
 variable "extra_arguments" {
-  description = "Further arguments of the work queue, such as x-max-length."
+  description = "Further arguments of the work queue, such as x-consumer-timeout."
   type        = any
   default     = null
 }
@@ -100,7 +132,7 @@ variable "settings_via" {
 }
 
 variable "merge_policy" {
-  description = "Whether the work queue's own policy copies another policy that matches it."
+  description = "Whether each queue's own policy copies another policy that matches it. A policy for limits alone does by default."
   type        = bool
   default     = null
 }

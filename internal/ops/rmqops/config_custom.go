@@ -74,6 +74,7 @@ func (w *configWriter) writeCustomQueues(names []string) {
 		}
 		w.writeAcknowledged(body, q)
 		w.writeArguments(body, "extra_arguments", q.Arguments)
+		writeLimits(body, q.Role, q.Limits)
 		w.writeBindings(body, q.Bindings)
 		var bindings []hclwrite.Tokens
 		if q.Role == topology.RoleWork {

@@ -2,6 +2,7 @@ package rmqops
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -33,6 +34,19 @@ func policySkipReason(p rmqtopology.Policy) string {
 // that queue's resource.
 func isQueueOwnedPolicy(p rmqtopology.Policy) bool {
 	return !p.Operator && strings.HasPrefix(p.Name, rmqtopology.OwnPolicyName(""))
+}
+
+// writeLimits writes the attributes for the limits in a queue's own policy.
+func writeLimits(body *hclwrite.Body, role topology.Role, limits topology.Arguments) {
+	for _, key := range slices.Sorted(maps.Keys(limits)) {
+		number, _ := limits[key].(int64)
+
+		value := cty.NumberIntVal(number)
+		if key == rmqtopology.ArgMessageTTL {
+			value = importconfig.Text(rmqtopology.FormatTTL(number))
+		}
+		body.SetAttributeValue(rmqtopology.LimitAttributes(role)[key], value)
+	}
 }
 
 func (w *configWriter) policyLabel(name string) string {

@@ -151,11 +151,14 @@ func (w *configWriter) writeWorkQueue(t rmqdiscover.Topic, label string) {
 
 // writeExtraSettings writes the arguments and policy settings that the queues have in addition to their convention's.
 func (w *configWriter) writeExtraSettings(body *hclwrite.Body, t rmqdiscover.Topic, queues []rmqtopology.Queue) {
-	extra, differences := w.index.Extra(queues)
+	extra, differences := w.index.Extra(t.Convention, queues)
 	if len(extra) > 0 {
 		body.SetAttributeValue("extra_arguments", importconfig.Value(map[string]any(extra)))
 	}
-	if w.index.Merged(queues) {
+
+	limits := w.index.Limits(t.Convention, queues[0].Role, queues[0].Name)
+	writeLimits(body, queues[0].Role, limits)
+	if limits == nil && w.index.Merged(queues) {
 		body.SetAttributeValue("merge_policy", cty.True)
 	}
 	w.writeDependsOn(body, queues)

@@ -107,14 +107,16 @@ func (x *busyTopic) handlesEachOnce() {
 	}
 }
 
-// followPolicyAdvice applies the policy that an error prints, and checks the limit.
-func (b *bundle) followPolicyAdvice(c *commandLine, out, config string) {
+// followLimitAdvice sets the attribute that an error prints, and checks the limit.
+func (b *bundle) followLimitAdvice(c *commandLine, out string, config func(more string) string) {
 	b.t.Helper()
-	policy := regexp.MustCompile(`(?s)resource "redeliver_rabbitmq_policy".*?\n  }`).FindString(out)
-	tftest.Expect(b.t, policy, `"max-length" = 100000`)
-	c.Configure(b.provider + config + policy)
+	tftest.Expect(b.t, out, `Remove "x-max-length" from extra_arguments`)
+	c.Configure(b.provider + config(regexp.MustCompile(`max_length = \d+`).FindString(out)))
 	c.Apply()
-	b.mustExist("policies/%s/orders-limits")
+
+	if got := b.policies()["redeliver:orders"].Definition["max-length"]; got != 100000.0 {
+		b.t.Errorf("max-length is %v", got)
+	}
 	tftest.ExpectNot(b.t, c.Plan("-detailed-exitcode"), "Warning")
 }
 
@@ -150,7 +152,7 @@ func TestTopicWithPublishersByName(t *testing.T) {
 	_, out, _ := strings.Cut(x.c.ApplyFails(), "Error:")
 	tftest.Expect(t, out, "through the default exchange", "rolled back", "allow_default_exchange_loss")
 	b.mustBeGone(migratingQueue, migratingSwitch)
-	b.followPolicyAdvice(x.c, out, slowRetries(""))
+	b.followLimitAdvice(x.c, out, slowRetries)
 	x.handlesEachOnce()
 }
 
@@ -161,7 +163,7 @@ func TestSequencedTopicGetsAdviceThatWorks(t *testing.T) {
 	c.Apply()
 	b.subscribeToOrders()
 	c.Configure(b.provider + pair(sequenced+lengthLimit))
-	b.followPolicyAdvice(c, c.PlanFails(), pair(sequenced))
+	b.followLimitAdvice(c, c.PlanFails(), func(more string) string { return pair(sequenced + more) })
 }
 
 func (b *bundle) subscribeToOrders() {

@@ -56,7 +56,7 @@ func TestQueueIsNotRecreatedAfterPublishesByName(t *testing.T) {
 	c.Configure(b.provider + boundOrders(lengthLimit))
 	out := c.PlanFails()
 	tftest.Expect(t, out, "3 messages by queue name", "replay")
-	b.followPolicyAdvice(c, out, boundOrders(""))
+	b.followLimitAdvice(c, out, boundOrders)
 
 	c.Configure(b.provider + boundOrders("delivery_limit = 70"))
 	c.Configure(b.provider + boundOrders("delivery_limit = 70\n"+acknowledgement(t, c.PlanFails())))

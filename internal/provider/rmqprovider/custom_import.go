@@ -34,6 +34,7 @@ func importCustomQueue(
 	if len(q.Ignore) > 0 {
 		part.IgnoreArguments = tfutil.StringSet(q.Ignore)
 	}
+	state.limits().set(q.Limits)
 	if q.ViaPolicy {
 		part.SettingsVia = types.StringValue(string(rmqtopology.ViaPolicy))
 	}

@@ -23,12 +23,13 @@ func liveChanges(ctx context.Context, state queueModel, applied []rmqtopology.Qu
 		if live == nil {
 			continue
 		}
-		if m.usesPolicy() {
-			for key, value := range policies[q.Name] {
-				// A key that the queue does not set may come from a merged policy.
-				if key = "x-" + key; q.Arguments[key] != nil || !m.MergePolicy.ValueBool() && rmqtopology.IsArgument(key) {
-					live[key] = value
-				}
+		for key, value := range policies[q.Name] {
+			key = "x-" + key
+
+			// A key that the queue does not set may come from a merged policy.
+			isSetting := q.Arguments[key] != nil || !m.MergePolicy.ValueBool() && rmqtopology.IsArgument(key)
+			if q.Limits[key] != nil || m.usesPolicy() && isSetting {
+				live[key] = value
 			}
 		}
 		for _, d := range rmqplan.QueueDifferences(q, live, tfutil.StringsOf(ctx, m.IgnoreArguments)) {
@@ -73,6 +74,7 @@ func (l *sideLifecycle) drift(ctx context.Context, state sideQueue) tfutil.Drift
 	}
 	changes := liveChanges(ctx, state, objects.Queues)
 	drift := extraDrift(state.part().ExtraArguments, objects.Queues[0].Arguments, changes)
+	maps.Copy(drift, state.limits().drift(l.role, changes))
 	convention := topology.Convention(state.part().Convention.ValueString())
 	switch kind, differs := changes[rmqtopology.ArgQueueType].(string); {
 	case differs && state.part().isCustom():
@@ -95,6 +97,7 @@ func (m *topicModel) drift(ctx context.Context) tfutil.Drift {
 	delete(settings, rmqtopology.ArgDelayedRetryType) // the strategy does not drift, because the delays depend on it
 	live, liveSpec := *m, spec.WithLiveArguments(settings)
 	drift := live.setSettings(ctx, spec, liveSpec)
+	maps.Copy(drift, m.limits().drift(topology.RoleWork, changes))
 	// An argument that a setting accounts for is no extra argument.
 	liveSpec.Retry.MaxRetries = 0
 	if liveObjects, err := liveSpec.BuildWorkQueue(); err == nil {

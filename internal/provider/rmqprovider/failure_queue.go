@@ -39,6 +39,8 @@ type failureQueueModel struct {
 	migrateModel
 	sideQueueModel
 	WorkQueueType types.String `tfsdk:"work_queue_type"`
+	Retention     types.String `tfsdk:"retention"`
+	MaxLength     types.Int64  `tfsdk:"max_length"`
 	Arguments     types.Map    `tfsdk:"arguments"`
 	Policy        types.Map    `tfsdk:"policy"`
 }
@@ -63,7 +65,7 @@ func (m *failureQueueModel) setQueuePolicies(policies byQueue) {
 	m.Policy = m.policyOf(policies, m.Name.ValueString())
 }
 
-func (m *failureQueueModel) markPoliciesUnknown() { m.Policy = m.unknownPolicyValue(types.StringType) }
+func (m *failureQueueModel) markPoliciesUnknown() { m.Policy = unknownPolicyValue(m, types.StringType) }
 
 func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	description := "The dead-letter queue of a topic. It stores messages that failed permanently: they " +
@@ -90,6 +92,10 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 			"work_queue_type": tfutil.ChoiceAttribute([]topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum},
 				"The type of the topic's work queue. Under `rabbitkit`, this queue gets the same type. Defaults to the "+
 					"convention's default."),
+			"retention": ttlAttribute("How long the queue keeps a message, such as `14d`. RabbitMQ then deletes it. " +
+				"By default messages stay."),
+			"max_length": lengthAttribute("How many messages the queue keeps. Under `redeliver`, a full queue rejects new " +
+				"messages, which stay in the work queue. Under other conventions it drops its oldest."),
 			"acknowledge_warnings": tfutil.WarningsAttribute(rmqplan.WarningMessagesDropped, rmqplan.WarningPolicy,
 				judge.RuleOneReplica,
 				rmqplan.WarningDefaultType, rmqplan.WarningCycle, rmqplan.WarningLibraryArguments,
@@ -103,6 +109,16 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 
 func (m *failureQueueModel) objects(
 	_ context.Context, role topology.Role, extra topology.Arguments,
+) (rmqtopology.Objects, error) {
+	objects, err := m.objectsWithoutLimits(role, extra)
+	if err != nil {
+		return objects, err
+	}
+	return objects.WithLimits(topology.Convention(m.Convention.ValueString()), m.limits().arguments())
+}
+
+func (m *failureQueueModel) objectsWithoutLimits(
+	role topology.Role, extra topology.Arguments,
 ) (rmqtopology.Objects, error) {
 	if m.isCustom() {
 		return m.customQueue(&m.partModel, role, extra).Build()
@@ -168,7 +184,7 @@ func (r *failureQueueResource) importAttributes(
 		_, err := state.importCustom(ctx, r.Runtime, state, r.role)
 		return err
 	}
-	settings, mergedSettings, err := state.importSettingsVia(ctx, admin, liveArgs)
+	settings, mergedSettings, err := r.importPolicies(ctx, admin, state, liveArgs)
 	if err != nil {
 		return err
 	}
@@ -177,7 +193,7 @@ func (r *failureQueueResource) importAttributes(
 	if rmqtopology.NeedsWorkQueueType(topology.Convention(state.Convention.ValueString()), live.Type) {
 		state.WorkQueueType = types.StringValue(string(live.Type))
 	}
-	if objects, err := state.objects(ctx, r.role, nil); err == nil {
+	if objects, err := state.objectsWithoutLimits(r.role, nil); err == nil {
 		state.importExtraArguments(objects.Queues, settings, mergedSettings)
 	}
 	return nil

@@ -183,7 +183,7 @@ func (r *holdLadderResource) Read(ctx context.Context, req resource.ReadRequest,
 		if state.isCustom() {
 			return nil
 		}
-		settings, mergedSettings, err := state.importSettingsVia(ctx, admin, liveArgs)
+		settings, mergedSettings, err := r.importPolicies(ctx, admin, &state, liveArgs)
 		if err == nil {
 			state.importExtraArguments(objects.Queues, settings, mergedSettings)
 		}

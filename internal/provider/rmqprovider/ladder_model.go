@@ -56,7 +56,7 @@ func (m *holdLadderModel) setQueueArguments(arguments byQueue) {
 func (m *holdLadderModel) setQueuePolicies(policies byQueue) { m.Policies = m.policiesOf(policies) }
 
 func (m *holdLadderModel) markPoliciesUnknown() {
-	m.Policies = m.unknownPolicyValue(queueArgumentsType)
+	m.Policies = unknownPolicyValue(m, queueArgumentsType)
 }
 
 // queueNames returns the sorted names of the ladder's hold queues. It combines the arguments attribute, which has the

@@ -24,6 +24,7 @@ type byQueue = map[string]map[string]string
 type queueModel interface {
 	part() *partModel
 	changes() *changeModel
+	limits() limitFields
 	// name returns the attribute name.
 	name() string
 	queueNames() []string
@@ -78,9 +79,9 @@ func newChange(
 		VHost: m.VHost.ValueString(), Before: before, After: after, LiveArguments: state.queueArguments(ctx),
 		LivePolicies: state.queuePolicies(ctx), LiveExchanges: tfutil.StringsOf(ctx, state.part().Exchanges),
 		Unfinished: state.changes().Migrating.ValueBool(), KeepsBacklog: keepsBacklog, MayDiscard: mayDiscard,
-		Acknowledged: plan.changes().acknowledged(ctx),
+		Acknowledged: plan.changes().acknowledged(ctx), MovesSettings: m.usesPolicy() != state.part().usesPolicy(),
 		Options: rmqplan.Options{
-			Ignore: tfutil.StringsOf(ctx, m.IgnoreArguments), MergePolicy: m.MergePolicy.ValueBool(),
+			Ignore: tfutil.StringsOf(ctx, m.IgnoreArguments), MergePolicy: mergesPolicies(plan),
 			Discard: acceptsLoss && !keepsBacklog, AllowOverflow: acceptsLoss,
 			AllowDefaultExchangeLoss: plan.changes().AllowDefaultExchangeLoss.ValueBool() || mayDiscard,
 		},
@@ -119,7 +120,7 @@ func (l *lifecycle) completeQueues(
 	ctx context.Context, plan queueModel, objects rmqtopology.Objects, diags *diag.Diagnostics,
 ) (rmqtopology.Objects, bool) {
 	m, plannedArgs := plan.part(), plan.queueArguments(ctx)
-	objects, found, err := withPolicies(ctx, l.Runtime, m, objects)
+	objects, found, err := withPolicies(ctx, l.Runtime, plan, objects)
 	l.Runtime.Write(diags, found.Unacknowledged(plan.changes().acknowledged(ctx)))
 	rmqchange.AddBrokerError(diags, "Could not read the policies to merge", err)
 	if diags.HasError() {
@@ -138,11 +139,12 @@ func (l *lifecycle) completeQueues(
 }
 
 func (l *lifecycle) createRequest(
-	ctx context.Context, m *partModel, objects rmqtopology.Objects, diags *diag.Diagnostics,
+	ctx context.Context, plan queueModel, objects rmqtopology.Objects, diags *diag.Diagnostics,
 ) rmqchange.CreateRequest {
+	m := plan.part()
 	return rmqchange.CreateRequest{
 		VHost: m.VHost.ValueString(), Objects: objects, Existing: existing(l.TypeName, m.ID, m.AdoptExisting),
-		Merge: m.MergePolicy.ValueBool(), Ignore: tfutil.StringsOf(ctx, m.IgnoreArguments), Diags: diags,
+		Merge: mergesPolicies(plan), Ignore: tfutil.StringsOf(ctx, m.IgnoreArguments), Diags: diags,
 	}
 }
 
@@ -152,7 +154,7 @@ func (l *lifecycle) create(
 	ctx context.Context, plan queueModel, objects rmqtopology.Objects, referencedQueues []string,
 	resp *resource.CreateResponse, onSave func(leftoverQueues []string),
 ) {
-	request := l.createRequest(ctx, plan.part(), objects, &resp.Diagnostics)
+	request := l.createRequest(ctx, plan, objects, &resp.Diagnostics)
 	err := l.Runtime.CreateResource(ctx, request, referencedQueues, func(leftoverQueues []string) {
 		onSave(leftoverQueues)
 		resp.Diagnostics.Append(resp.State.Set(ctx, plan)...)
@@ -164,7 +166,7 @@ func (l *lifecycle) create(
 func (l *lifecycle) update(
 	ctx context.Context, plan queueModel, c rmqplan.Change, resp *resource.UpdateResponse,
 ) (isSaved bool) {
-	err := l.Runtime.ApplyChange(ctx, c, l.createRequest(ctx, plan.part(), c.After, &resp.Diagnostics))
+	err := l.Runtime.ApplyChange(ctx, c, l.createRequest(ctx, plan, c.After, &resp.Diagnostics))
 	if isSaved = err == nil; isSaved {
 		tfutil.SaveUpdate(ctx, plan, resp)
 		err = l.Runtime.FinishChange(ctx, c, &resp.Diagnostics)
@@ -202,7 +204,7 @@ func (l *lifecycle) readQueues(
 	if !isImport {
 		l.warnOfDeletedQueues(state, liveArgs, diags)
 	}
-	policies, err := m.readPolicies(ctx, view, names)
+	policies, err := readPolicies(ctx, view, state)
 	if len(liveArgs) == 0 {
 		l.Runtime.Write(diags, rmqplan.CheckOrphanedPolicies(vhost, policies))
 		resp.State.RemoveResource(ctx)

@@ -77,19 +77,25 @@ output "manifest" { value = redeliver_rabbitmq_topic.orders.manifest }
 
 // redeliver runs the command with the manifest of [ordersManifest] as its input, and checks its exit code.
 func (c *commandLine) redeliver(code int, args ...string) string {
-	t, broker := c.b.t, c.b.broker
+	t := c.b.t
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), tftest.CommandBinary(t), args...)
+	cmd := c.b.command(args...)
 	cmd.Stdin = strings.NewReader(c.Must("output", "-raw", "manifest"))
-	cmd.Env = []string{
-		"REDELIVER_RABBITMQ_ENDPOINTS=" + broker.ManagementURL(), "REDELIVER_RABBITMQ_USERNAME=" + broker.Username(),
-		"REDELIVER_RABBITMQ_PASSWORD=" + broker.Password(),
-	}
 	out, err := cmd.CombinedOutput()
 	if cmd.ProcessState.ExitCode() != code {
 		t.Errorf("redeliver %v: %v, want exit code %d\n%s", args, err, code, out)
 	}
 	return strings.Join(strings.Fields(string(out)), " ")
+}
+
+func (b *bundle) command(args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(b.t.Context(), tftest.CommandBinary(b.t), args...)
+	cmd.Env = []string{
+		"REDELIVER_RABBITMQ_ENDPOINTS=" + b.broker.ManagementURL(),
+		"REDELIVER_RABBITMQ_USERNAME=" + b.broker.Username(),
+		"REDELIVER_RABBITMQ_PASSWORD=" + b.broker.Password(),
+	}
+	return cmd
 }
 
 // reports checks that verify and status pass, and whether they and audit have a text.

@@ -104,10 +104,10 @@ func (e *resolution) resolveQueues(ctx context.Context, objects rmqtopology.Obje
 	m := e.plan.part()
 	e.Ignore = tfutil.StringsOf(ctx, m.IgnoreArguments)
 
-	objects, found, mergeErr := withPolicies(ctx, e.Runtime, m, objects)
+	objects, found, mergeErr := withPolicies(ctx, e.Runtime, e.plan, objects)
 	e.Objects = objects
 	e.Found = append(e.Found, found...)
-	e.Policies = rmqplan.OwnPolicies{IsKnown: mergeErr == nil, AreUsed: m.usesPolicy()}
+	e.Policies = rmqplan.OwnPolicies{IsKnown: mergeErr == nil && e.plan.limits().areKnown()}
 
 	queues := objects.Queues
 	if e.prior == nil {
@@ -150,7 +150,7 @@ func (e *resolution) finish(ctx context.Context) rmqplan.Edit {
 	e.VHost = m.VHost.ValueString()
 	e.Convention = topology.Convention(m.Convention.ValueString())
 	e.Adopt = m.AdoptExisting.ValueBool()
-	e.Merge = m.MergePolicy.ValueBool()
+	e.Merge = mergesPolicies(model)
 	e.DeleteNonEmpty = m.DeleteNonEmpty.ValueBool()
 	e.Acknowledged = model.changes().acknowledged(ctx)
 	e.ImportBlock = tfutil.ImportBlock(e.TypeName, m.ID.ValueString())
@@ -160,9 +160,13 @@ func (e *resolution) finish(ctx context.Context) rmqplan.Edit {
 		return e.Edit
 	}
 
+	if e.IsKnown && e.Change != nil {
+		e.Successors = e.Change.Successors()
+	}
+
 	e.resolveImport(ctx)
 	e.resp.Diagnostics.Append(e.resp.Plan.Set(ctx, e.plan)...)
-	if m.mergesAtApply(ctx, e.req, e.resp) {
+	if e.mergesAtApply(ctx) {
 		e.plan.markPoliciesUnknown()
 		e.resp.Diagnostics.Append(e.resp.Plan.Set(ctx, e.plan)...)
 	}

@@ -3,9 +3,9 @@ package rmqprovider
 import (
 	"context"
 	"maps"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
-	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
@@ -29,21 +29,22 @@ func settingsViaAttributes(object string) map[string]schema.Attribute {
 		},
 		"merge_policy": schema.BoolAttribute{
 			Optional: true,
-			MarkdownDescription: "With `settings_via = \"policy\"`, copy the keys of another policy that matches " + object + " into the queue's own, " +
+			MarkdownDescription: "Copy the keys of another policy that matches " + object + " into the queue's own, " +
 				"higher-priority policy; keys that the provider computes are kept. Without it such a match is an error, " +
-				"because RabbitMQ applies only one policy to a queue. Defaults to `false`.",
+				"because RabbitMQ applies only one policy to a queue. Defaults to `false` with " +
+				"`settings_via = \"policy\"`, and to `true` if the queue's own policy has only limits or a retention.",
 		},
 	}
 }
 
 const policyDescription = "as canonical JSON, by key: `name`, `pattern`, `apply-to`, `priority` and each setting, such as `message-ttl`. " +
-	"Drift is corrected in place; with `merge_policy`, the value is known only after an apply that changes the resource. " +
-	"Null with `settings_via = \"arguments\"`."
+	"Drift is corrected in place. If the policy copies another, it is known only after an apply that changes the " +
+	"resource. Null with `settings_via = \"arguments\"`, unless the queue has limits or a retention."
 
 func policyAttribute(object string) schema.Attribute {
 	return schema.MapAttribute{
 		Computed: true, ElementType: types.StringType,
-		MarkdownDescription: "With `settings_via = \"policy\"`, the policy of " + object + " " + policyDescription,
+		MarkdownDescription: "The own policy of " + object + " " + policyDescription,
 	}
 }
 
@@ -75,18 +76,31 @@ func (m *partModel) planSettingsVia(config, state *partModel, fallback types.Str
 // defaultSettingsVia is the default of settings_via for a resource without a retry strategy.
 func defaultSettingsVia() types.String { return types.StringValue(string(rmqtopology.ViaArguments)) }
 
-// withPolicies applies settings_via and merge_policy to the queues. It reads other policies only for a merge, and once
-// in a run.
+// mergesPolicies reports whether the own policies of a resource's queues copy another policy that matches them.
+func mergesPolicies(model queueModel) bool {
+	m := model.part()
+	if m.usesPolicy() {
+		return m.MergePolicy.ValueBool()
+	}
+	return model.limits().areSet() && !m.MergePolicy.Equal(types.BoolValue(false))
+}
+
+// withPolicies gives the queues their own policies, as settings_via, their limits and merge_policy ask. It reads other
+// policies only for a merge, and once in a run.
 func withPolicies(
-	ctx context.Context, rt *Runtime, m *partModel, objects rmqtopology.Objects,
+	ctx context.Context, rt *Runtime, model queueModel, objects rmqtopology.Objects,
 ) (rmqtopology.Objects, rmqplan.Findings, error) {
-	if !m.usesPolicy() {
+	m := model.part()
+	switch {
+	case m.usesPolicy():
+		objects = objects.ViaPolicy()
+	case model.limits().areSet():
+		objects = objects.LimitsViaPolicy()
+	}
+	if !mergesPolicies(model) {
 		return objects, nil, nil
 	}
-	objects = objects.ViaPolicy()
-	if !m.MergePolicy.ValueBool() {
-		return objects, nil, nil
-	}
+
 	vhost := m.VHost.ValueString()
 	view, err := rt.View()
 	if err != nil {
@@ -99,18 +113,22 @@ func withPolicies(
 	return objects, rmqplan.MergePolicies(vhost, objects.Queues, policies), nil
 }
 
-// mergesAtApply reports whether the plan must leave the queues' own policies unknown. With merge_policy they include
-// the keys of other policies, which may change before the apply, and Terraform rejects a result that differs from the
-// plan. An unchanged resource is not written, so its policies stay known.
-func (m *partModel) mergesAtApply(
-	ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse,
-) bool {
-	if !m.usesPolicy() || !m.MergePolicy.ValueBool() {
+// mergesAtApply reports whether the plan must leave the queues' own policies unknown. They may include the keys of other
+// policies, which may change before the apply, and Terraform rejects a result that differs from the plan. An unchanged
+// or paused resource is not written, so its policies stay known.
+func (e *resolution) mergesAtApply(ctx context.Context) bool {
+	req, resp := e.req, e.resp
+	switch {
+	case !mergesPolicies(e.plan):
+		return false
+	case req.State.Raw.IsNull():
+		return true
+	case !e.plan.part().MergePolicy.ValueBool() && !e.matchesOtherPolicy(ctx):
+		return false // the plan can show the policy
+	case tfutil.SameExceptPause(req.State.Raw, resp.Plan.Raw):
 		return false
 	}
-	if req.State.Raw.IsNull() {
-		return true
-	}
+
 	// Compare the plan and the state as objects, because a comparison of raw values depends on the order of sets.
 	var plan, state types.Object
 	resp.Diagnostics.Append(resp.Plan.Get(ctx, &plan)...)
@@ -122,6 +140,20 @@ func (m *partModel) mergesAtApply(
 		}
 	}
 	return false
+}
+
+// matchesOtherPolicy reports whether a live or planned policy may match one of the queues, besides its own.
+func (e *resolution) matchesOtherPolicy(ctx context.Context) bool {
+	view, err := e.Runtime.View()
+	if err != nil {
+		return true
+	}
+
+	live, _ := view.Policies(ctx, e.VHost) // after an error, the policies are unknown already
+	planned, _ := e.Runtime.PlannedPolicies(ctx, view, e.VHost)
+	return slices.ContainsFunc(e.Objects.Queues, func(q rmqtopology.Queue) bool {
+		return len(q.OtherPolicies(live, ""))+len(q.OtherPolicies(planned, "")) > 0
+	})
 }
 
 // policyOf returns the policy attribute of a resource with one queue.
@@ -141,19 +173,18 @@ func (m *partModel) policiesOf(byQueue map[string]map[string]string) types.Map {
 	return tfutil.NestedMap(byQueue)
 }
 
-// readPolicies reads the queues' own policies, and fills in settings_via if an old state lacks it. If the settings are
-// in arguments, it still reads the policies but ignores an error.
-func (m *partModel) readPolicies(
-	ctx context.Context, admin rmqchange.BrokerReader, queues []string,
-) (map[string]map[string]string, error) {
+// readPolicies reads the queues' own policies, and fills in settings_via if an old state lacks it. If the queues need
+// none, it still reads the policies but ignores an error.
+func readPolicies(ctx context.Context, admin rmqchange.BrokerReader, state queueModel) (byQueue, error) {
+	m := state.part()
 	if m.SettingsVia.IsNull() {
 		m.SettingsVia = defaultSettingsVia()
 	}
 	policies, err := admin.Policies(ctx, m.VHost.ValueString())
-	if err != nil && m.usesPolicy() {
+	if needsPolicies := m.usesPolicy() || state.limits().areSet(); err != nil && needsPolicies {
 		return nil, err
 	}
-	return ownPolicies(policies, queues), nil
+	return ownPolicies(policies, state.queueNames()), nil
 }
 
 // plannedPolicies returns the queues' wanted policies, as the state stores them.
@@ -178,11 +209,13 @@ func ownPolicies(policies []rmqtopology.Policy, queues []string) map[string]map[
 	return byQueue
 }
 
-// importSettingsVia infers settings_via during an import. It returns the queues' arguments, combined with the settings
-// of their own policies. The result mergedSettings holds the settings that may have been merged from another policy.
-func (m *partModel) importSettingsVia(
-	ctx context.Context, admin rmqchange.BrokerReader, liveArgs map[string]map[string]string,
-) (settings map[string]map[string]string, mergedSettings topology.Arguments, err error) {
+// importPolicies infers the limits, or else settings_via, during an import. It returns the queues' arguments, combined
+// with the other settings of their own policies. The result mergedSettings holds the settings that may have been merged
+// from another policy.
+func (l *lifecycle) importPolicies(
+	ctx context.Context, admin rmqchange.BrokerReader, state queueModel, liveArgs byQueue,
+) (settings byQueue, mergedSettings topology.Arguments, err error) {
+	m := state.part()
 	policies, err := admin.Policies(ctx, m.VHost.ValueString())
 	if err != nil {
 		return nil, nil, err
@@ -192,10 +225,15 @@ func (m *partModel) importSettingsVia(
 		settings[name] = arguments
 		ownPolicy := rmqtopology.OwnPolicy(name, policies)
 		live := rmqplan.ParseStateArguments(name, arguments)
-		q := rmqtopology.Queue{Name: name, Type: live.Type}
+		q := rmqtopology.Queue{Role: l.role, Name: name, Type: live.Type}
 		if ownPolicy == nil || len(q.Policies([]rmqtopology.Policy{*ownPolicy}, "")) == 0 {
 			continue
 		}
+		if limits := q.LiveLimits(topology.Convention(m.Convention.ValueString()), policies); limits != nil {
+			state.limits().set(limits)
+			continue
+		}
+
 		m.SettingsVia = types.StringValue(string(rmqtopology.ViaPolicy))
 		settings[name] = maps.Clone(arguments)
 		maps.Copy(settings[name], ownPolicy.MergeWithArguments(live.Arguments).Canonical())
@@ -207,9 +245,10 @@ func (m *partModel) importSettingsVia(
 }
 
 // unknownPolicyValue returns the value of a policy attribute that depends on unknown values. It is null if the
-// settings are in arguments.
-func (m *partModel) unknownPolicyValue(elementType attr.Type) types.Map {
-	if !m.SettingsVia.IsUnknown() && !m.usesPolicy() {
+// queues have no own policy.
+func unknownPolicyValue(model queueModel, elementType attr.Type) types.Map {
+	m := model.part()
+	if !m.SettingsVia.IsUnknown() && !m.usesPolicy() && !model.limits().areSet() {
 		return types.MapNull(elementType)
 	}
 	return types.MapUnknown(elementType)

@@ -43,7 +43,7 @@ func (r *topicResource) importAttributes(
 		return state.importCustom(ctx, r.Runtime)
 	}
 	vhost, id := state.VHost.ValueString(), state.identityOf(state.Name)
-	liveArgs, mergedSettings, err := state.importSettingsVia(ctx, admin, liveArgs)
+	liveArgs, mergedSettings, err := r.importPolicies(ctx, admin, state, liveArgs)
 	if err != nil {
 		return err
 	}

@@ -32,6 +32,9 @@ type topicModel struct {
 	Park              types.String `tfsdk:"park"`
 	DeliveryLimit     types.Int64  `tfsdk:"delivery_limit"`
 	MaxPriority       types.Int64  `tfsdk:"max_priority"`
+	MaxLength         types.Int64  `tfsdk:"max_length"`
+	MaxLengthBytes    types.Int64  `tfsdk:"max_length_bytes"`
+	MessageTTL        types.String `tfsdk:"message_ttl"`
 	AllowMessageLoss  types.Bool   `tfsdk:"allow_message_loss"`
 	Paused            types.Bool   `tfsdk:"paused"`
 	Bindings          types.Set    `tfsdk:"bindings"`
@@ -160,7 +163,7 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec rm
 	known = known && !diags.HasError() && tfutil.AllKnown([]attr.Value{
 		m.QueueType, m.DeadLetterQueue, m.ParkedQueue, m.HoldQueues, m.Retry, m.Sequenced, m.SequenceShards, m.Park,
 		m.DeadLetterVia, m.DeliveryLimit, m.MaxPriority, m.AllowMessageLoss, m.Bindings,
-	}) && !m.awaitsParkDefault()
+	}) && m.limits().areKnown() && !m.awaitsParkDefault()
 	if !known {
 		diags = &diag.Diagnostics{}
 	}
@@ -170,7 +173,7 @@ func (m *topicModel) spec(ctx context.Context, diags *diag.Diagnostics) (spec rm
 		DeadLetterVia: rmqtopology.DeadLetterVia(m.DeadLetterVia.ValueString()), Bindings: m.bindings(),
 		ParkedQueue: m.ParkedQueue.ValueString(), Park: topology.ParkMode(m.Park.ValueString()),
 		Sequenced: m.Sequenced.ValueBool(), SequenceShards: int(m.SequenceShards.ValueInt64()),
-		DeliveryLimit: int(m.DeliveryLimit.ValueInt64()), MaxPriority: m.maxPriority(),
+		DeliveryLimit: int(m.DeliveryLimit.ValueInt64()), MaxPriority: m.maxPriority(), Limits: m.limits().arguments(),
 		Extra: map[topology.Role]topology.Arguments{topology.RoleWork: extra},
 	}
 	spec.IsParkedQueueUnused = slices.Contains(m.acknowledged(ctx), rmqplan.WarningUnusedParkedQueue)
@@ -251,6 +254,7 @@ func homeBindings(requiredBindings, liveBindings []rmqtopology.Binding) types.Se
 func (m *topicModel) baseObjects(ctx context.Context) (rmqtopology.Objects, error) {
 	spec, _ := m.workQueueSpec(ctx)
 	spec.Extra, spec.Retry.MaxRetries, spec.Retry.Delays = nil, 0, nil
+	spec.Limits = nil
 	return spec.BuildWorkQueue()
 }
 

@@ -185,7 +185,7 @@ func (m *topicModel) customQueues(ctx context.Context) []string {
 
 // markPoliciesUnknown marks the policies as unknown.
 func (m *topicModel) markPoliciesUnknown() {
-	m.Policy, m.ShardPolicies = m.unknownPolicyValue(types.StringType), m.unknownPolicyValue(queueArgumentsType)
+	m.Policy, m.ShardPolicies = unknownPolicyValue(m, types.StringType), unknownPolicyValue(m, queueArgumentsType)
 	switch {
 	case m.SequenceShards.IsUnknown():
 	case m.SequenceShards.ValueInt64() > 0:

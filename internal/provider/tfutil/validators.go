@@ -44,6 +44,16 @@ var Duration = textValidator{"a duration such as 500ms, 5s, 2m, 1h30m or 1d", "I
 	return err
 }}
 
+// TTL validates a duration that RabbitMQ takes as a message TTL. It refuses 0, at which no message could wait.
+var TTL = textValidator{"a duration such as 30m or 14d", "Invalid duration", func(text string) error {
+	ttl, err := topology.ParseDuration(text)
+	if err == nil && (ttl <= 0 || ttl > topology.MaxDelay) {
+		return fmt.Errorf("duration %q: use 1ms to %s, or leave it out for no limit", text,
+			topology.FormatDuration(topology.MaxDelay))
+	}
+	return err
+}}
+
 // DurationValidators returns a list of validators that contains only [Duration].
 func DurationValidators() []validator.String { return []validator.String{Duration} }
 

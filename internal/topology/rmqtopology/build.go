@@ -21,6 +21,8 @@ type Queue struct {
 	// Policy is the policy that the provider writes for this queue alone ([Queue.ViaPolicy]). It is nil if all
 	// settings are arguments.
 	Policy *Policy
+	// Limits are the settings that come from the attributes of [LimitAttributes]. They are also in Arguments or Policy.
+	Limits topology.Arguments
 	// Delay is how long a message waits in a hold queue. It is 0 for other roles.
 	Delay time.Duration
 	// Tier and Shard are a hold queue's position in its ladder (the topic's hold queues, with one tier for each
@@ -75,6 +77,11 @@ func (s Spec) Build() (Objects, error) {
 	if err := s.Validate(); err != nil {
 		return Objects{}, err
 	}
+	work, err := s.workQueueObjects()
+	if err != nil {
+		return Objects{}, err
+	}
+
 	var all Objects
 	if s.DeadLetterQueue != "" {
 		all.add(s.failureQueue(topology.RoleDeadLetter, s.DeadLetterQueue))
@@ -83,8 +90,12 @@ func (s Spec) Build() (Objects, error) {
 		all.add(s.failureQueue(topology.RoleParked, s.ParkedQueue))
 	}
 	all.add(s.ladder())
-	all.add(s.workObjects())
-	return s.withExtra(all)
+	if all, err = s.withExtra(all); err != nil {
+		return Objects{}, err
+	}
+
+	all.add(work)
+	return all, nil
 }
 
 // BuildWorkQueue validates the spec, and computes the objects that the topic resource owns: the work queue, the
@@ -93,7 +104,16 @@ func (s Spec) BuildWorkQueue() (Objects, error) {
 	if err := s.Validate(); err != nil {
 		return Objects{}, err
 	}
-	return s.withExtra(s.workObjects())
+	return s.workQueueObjects()
+}
+
+// workQueueObjects is [Spec.workObjects] with the extra arguments and the limits.
+func (s Spec) workQueueObjects() (Objects, error) {
+	objects, err := s.withExtra(s.workObjects())
+	if err != nil {
+		return Objects{}, err
+	}
+	return objects.WithLimits(s.Convention, s.Limits)
 }
 
 // BuildLadder computes the hold queues of HoldDelays. Only the identity and the

@@ -31,7 +31,9 @@ func (q Queue) Compare(
 	}
 	policyValues := map[string]string{}
 	for _, e := range (Queue{Name: live.Name, Type: live.Type, Arguments: live.Arguments}).Effects(policies, livePolicy) {
-		if _, isWanted := q.Arguments[e.Key]; isWanted && e.Argument == "" {
+		// The queue's own policy may lower an argument that its resource ignores.
+		isIntended := e.Argument == "" || e.Policy.Name == OwnPolicyName(q.Name)
+		if _, isWanted := q.Arguments[e.Key]; isWanted && isIntended {
 			policyValues[e.Key] = e.Effective
 		}
 	}

@@ -27,6 +27,8 @@ type Policy struct {
 	matcher Matcher
 	// ownerQueue names the queue if this is a queue's own policy, which the provider writes for that queue alone.
 	ownerQueue string
+	// isForLimits is true for a planned own policy that [Objects.LimitsViaPolicy] has computed.
+	isForLimits bool
 	// assumesMatch is true if a pattern that cannot be evaluated counts as a match.
 	assumesMatch bool
 	// version is the version of the policy's broker, or "".

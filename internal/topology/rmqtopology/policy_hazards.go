@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -31,10 +32,25 @@ func (q Queue) JudgeEffects(effects []Effect) (harmful, ordinary []Effect) {
 }
 
 // Contradictions returns the harmful effects that make a queue differ from its manifest. A custom queue leaves every
-// setting that it does not state to policies, so such an effect is only a hazard.
+// setting that it does not state to policies, so such an effect is only a hazard. So is a retention, whose policy the
+// queue's owner may manage.
 func (q Queue) Contradictions(effects []Effect) []Effect {
 	harmful, _ := q.JudgeEffects(effects)
-	return slices.DeleteFunc(harmful, func(e Effect) bool { return q.Custom && e.Argument == "" })
+	settings := q.settingsWith(effects)
+
+	return slices.DeleteFunc(harmful, func(e Effect) bool {
+		mayBeIntended := q.Custom || q.IsRetention(e.Key, settings)
+		return mayBeIntended && e.Argument == ""
+	})
+}
+
+// leastRetention is the shortest TTL that leaves time to find a dead letter after a long weekend.
+const leastRetention = 4 * 24 * time.Hour
+
+// IsRetention reports whether one of a queue's settings is a TTL that is long enough for failed messages.
+func (q Queue) IsRetention(key string, settings topology.Arguments) bool {
+	ttl, _ := settings[key].(int64)
+	return q.isFailureQueue() && key == ArgMessageTTL && ttl >= leastRetention.Milliseconds()
 }
 
 // isHarmfulAddition judges a setting that the queue gets from a policy, and does not state itself.

@@ -71,11 +71,16 @@ func (o Objects) ViaPolicy() Objects {
 // ViaPolicy returns the queue with its settings moved into a policy that matches only this queue. Settings that a
 // policy cannot set stay arguments. If no setting can move, the queue gets no policy.
 func (q Queue) ViaPolicy() Queue {
+	return q.withOwnPolicy(func(key string) bool { return policyCanSet(key, q.Type) })
+}
+
+// withOwnPolicy returns the queue with the chosen settings in its own policy, and the others in its arguments.
+func (q Queue) withOwnPolicy(isInPolicy func(key string) bool) Queue {
 	all := q.Settings()
 	definition := topology.Arguments{}
 	q.Arguments, q.Policy = topology.Arguments{}, nil
 	for key, value := range all {
-		if policyCanSet(key, q.Type) {
+		if isInPolicy(key) {
 			definition[strings.TrimPrefix(key, "x-")] = value
 		} else {
 			q.Arguments[key] = value
@@ -281,31 +286,3 @@ var propertyMeaning = map[string]string{
 
 // PolicyKey is the name that a queue argument has in a policy.
 func PolicyKey(argument string) string { return strings.TrimPrefix(argument, "x-") }
-
-// EquivalentPolicy returns a policy that applies q's limits to the named queues without recreating them, or nil if no
-// policy can. liveArgs holds their current arguments. The result includes the settings of their current policy, because
-// only one policy applies to a queue.
-func (q Queue) EquivalentPolicy(liveArgs topology.Arguments, names []string, policies []Policy) *Policy {
-	if q.Policy != nil || OwnPolicy(q.Name, policies) != nil {
-		return nil
-	}
-	p := Policy{
-		Name: q.Name + "-limits", Pattern: fitPattern(exactPattern(names)), ApplyTo: "queues",
-		Definition: topology.Arguments{},
-	}
-	if others := q.OtherPolicies(policies, ""); len(others) > 0 {
-		p.Definition, p.Priority = others[0].Definition.Clone(), others[0].Priority+1
-	}
-	for _, d := range DiffArguments(q.Arguments, liveArgs) {
-		want := q.Arguments[d.Key]
-		isLimit := slices.Contains([]string{ArgMaxLength, ArgMaxLengthBytes, ArgMessageTTL}, d.Key)
-		switch {
-		case d.Meaning == topology.EqualInEffect:
-		case isLimit && isLower(want, liveArgs[d.Key]), d.Key == ArgOverflow && d.Live == "":
-			p.Definition[PolicyKey(d.Key)] = want
-		default:
-			return nil
-		}
-	}
-	return &p
-}

@@ -39,6 +39,8 @@ type Spec struct {
 	DeliveryLimit int
 	// MaxPriority is the work queue's x-max-priority. Nil uses the convention's default, and 0 omits the argument.
 	MaxPriority *int
+	// Limits are the work queue's length limits and TTL, by argument name. See [LimitAttributes].
+	Limits topology.Arguments
 	// Retry is the retry policy.
 	Retry topology.RetryPolicy
 	// Sequenced keeps messages of one key in order: one consumer at a time receives them, also while they are retried.

@@ -62,6 +62,34 @@ run "advised_settings_reach_every_queue" {
   }
 }
 
+run "limits_reach_their_queues" {
+  command = plan
+
+  variables {
+    parked_queue = true
+    max_length   = 1000
+    message_ttl  = "1h"
+    dead_letter  = { retention = "14d" }
+    parked       = { max_length = 50 }
+    merge_policy = true
+  }
+
+  assert {
+    condition     = jsondecode(output.manifest).work_queue.arguments["x-message-ttl"] == 3600000
+    error_message = "Consumers must see the TTL."
+  }
+
+  assert {
+    condition     = redeliver_rabbitmq_dead_letter_queue.this.retention == "14d" && redeliver_rabbitmq_parked_queue.this[0].max_length == 50
+    error_message = "The dead-letter and parked queues must get their limits."
+  }
+
+  assert {
+    condition     = redeliver_rabbitmq_dead_letter_queue.this.merge_policy && redeliver_rabbitmq_parked_queue.this[0].merge_policy
+    error_message = "Every queue must get merge_policy."
+  }
+}
+
 run "defaults_retry_in_place_and_dead_letter" {
   variables {
     bindings = [{ exchange = "amq.fanout" }]

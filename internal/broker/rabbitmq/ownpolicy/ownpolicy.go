@@ -1,5 +1,6 @@
-// Package ownpolicy writes and deletes a queue's own policy, which the provider creates for that queue alone under
-// settings_via = "policy". It drops no message unless it is told to, and knows no Terraform.
+// Package ownpolicy writes and deletes a queue's own policy, which the provider creates for that queue alone. It has
+// the queue's limits, and under settings_via = "policy" its other settings too. The package drops no message unless it is
+// told to, and knows no Terraform.
 package ownpolicy
 
 import (
@@ -16,7 +17,8 @@ import (
 // ErrNoPolicymaker means that the provider's user may not write a queue's own policy.
 var ErrNoPolicymaker = errors.New("the provider's user lacks the tag \"policymaker\" (or \"administrator\"), which " +
 	"is needed to write policies. Nothing was changed. Add the tag to the user's existing tags (rabbitmqctl " +
-	"set_user_tags NAME management policymaker), or use settings_via = \"arguments\"")
+	"set_user_tags NAME management policymaker), or use settings_via = \"arguments\" and put limits into " +
+	"extra_arguments")
 
 // Writer writes the own policies of queues in a vhost.
 type Writer struct {

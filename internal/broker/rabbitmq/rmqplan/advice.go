@@ -12,23 +12,6 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
-// PolicyAdvice returns the Terraform code of a policy that has the step's effect on these queues without recreating
-// them. It returns "" if there is no such policy.
-func (s Step) PolicyAdvice(
-	vhost string, liveArgs topology.Arguments, queues []string, policies []rmqtopology.Policy,
-) string {
-	q := s.Queue()
-	p := q.EquivalentPolicy(liveArgs, queues, policies)
-	if p == nil || s.Kind != Update || s.Role == topology.RoleHold {
-		return ""
-	}
-	extraLines := ""
-	if len(rmqtopology.LossyArguments(topology.Redeliver, p.MergeWithArguments(q.Arguments))) > 0 {
-		extraLines = "    allow_message_loss = true # the queue drops messages at this limit\n"
-	}
-	return formatPolicyAdvice(vhost, "limits_"+q.Name, *p, extraLines)
-}
-
 // AlternateAdvice returns the Terraform code of a policy that gives an exchange an alternate exchange.
 func AlternateAdvice(vhost, exchange, alternate string, policies []rmqtopology.Policy) string {
 	p := rmqtopology.Policy{

@@ -30,6 +30,8 @@ type Change struct {
 	Acknowledged []string
 	// Surroundings make the explanations of differences exact. They are optional.
 	Surroundings rmqtopology.Surroundings
+	// MovesSettings is true if settings_via changes.
+	MovesSettings bool
 	// Unfinished is true if an earlier change was interrupted.
 	Unfinished bool
 	// KeepsBacklog is true if a queue may be recreated or renamed while it has a backlog, which is then moved.

@@ -55,12 +55,11 @@ func (c Change) drift(q rmqtopology.Queue) (found []topology.Finding) {
 
 // isEdited reports whether an argument differs from the broker's because the configuration has changed.
 func (c Change) isEdited(q rmqtopology.Queue, key string) bool {
-	own, err := rmqtopology.ParsePolicy(c.LivePolicies[q.Name])
-	hasPolicy := err == nil && own.Name != ""
-	movesSettings := hasPolicy != (q.Policy != nil)
-
 	applied := appliedVersion(q, c.Applied)
-	return movesSettings || applied.Settings().Canonical()[key] != q.Settings().Canonical()[key]
+	planned := appliedVersion(q, c.After.Queues) // a step's queue does not know its limits
+	becomesLimit := (applied.Limits[key] == nil) != (planned.Limits[key] == nil)
+
+	return c.MovesSettings || becomesLimit || applied.Settings().Canonical()[key] != q.Settings().Canonical()[key]
 }
 
 // appliedVersion returns the queue as the last apply left it, or the queue itself if that is not known.

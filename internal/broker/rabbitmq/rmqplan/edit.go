@@ -95,6 +95,7 @@ func (e *Edit) JudgeOpen(f EditFacts) Findings {
 	return slices.Concat(
 		found,
 		e.checkPolicies(f.Facts),
+		e.checkEndingPolicies(f.Facts),
 		e.checkDeliveryLimit(f.Facts),
 		f.Routes.check(func(m *routes.Map, settings routes.SettingsOf) Findings {
 			return append(e.checkRoutes(f.Facts, m, settings), e.checkCustomRoutes(m, settings)...)

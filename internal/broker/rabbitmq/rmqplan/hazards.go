@@ -50,7 +50,7 @@ func (r Resource) checkPolicies(f Facts) Findings {
 	for _, q := range r.Objects.Queues {
 		judged := r.judged(q, f)
 		if r.Spec != nil {
-			if err := r.Spec.CheckConsumerTimeout(q.Effects(f.Policies.Value, judged.LivePolicy)); err != nil {
+			if err := r.Spec.CheckConsumerTimeout(q.ForeignEffects(f.Policies.Value, judged.LivePolicy)); err != nil {
 				refusal := newRefusal("A policy shortens the consumer timeout", findings.UnseenResourceAdvice)
 				return Findings{refusal.Because(err).At("retry")}.provisional()
 			}

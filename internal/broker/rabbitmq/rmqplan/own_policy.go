@@ -40,8 +40,6 @@ func MergePolicies(vhost string, queues []rmqtopology.Queue, policies []rmqtopol
 type OwnPolicies struct {
 	// IsKnown is false if the queues, or the policies to merge, are not known.
 	IsKnown bool
-	// AreUsed is true with settings_via = "policy".
-	AreUsed bool
 	// InState has the state's policies by queue. It is nil if there is nothing to compare with.
 	InState map[string]map[string]string
 }
@@ -50,6 +48,7 @@ type OwnPolicies struct {
 type OwnPolicyFacts struct {
 	Overflows []Overflow
 	Full      []FullQueue
+	Older     OlderMessages
 	// NoPolicymaker is set if the provider's user lacks the tag for policies, and may change the queues.
 	NoPolicymaker error
 }
@@ -79,13 +78,16 @@ func (e *Edit) checkOwnPolicies(f EditFacts) Findings {
 
 	return slices.Concat(
 		refuseError(noPolicymakerTitle, "settings_via", f.OwnPolicies.NoPolicymaker),
-		overflows.asOneCause(), checkFull(f.OwnPolicies.Full), e.explainOwnPolicies(f.Around),
+		overflows.asOneCause(), checkFull(f.OwnPolicies.Full), f.OwnPolicies.Older.check(e.VHost),
+		e.explainOwnPolicies(f.Around),
 	)
 }
 
 // explainOwnPolicies says what apply does about the policies that differ from those in the state.
 func (e *Edit) explainOwnPolicies(around rmqtopology.Surroundings) Findings {
-	changed := e.ChangedPolicies()
+	changed := slices.DeleteFunc(e.ChangedPolicies(), func(q rmqtopology.Queue) bool {
+		return editsOnlyLimits(q, appliedVersion(q, e.StateQueues), e.Policies.InState[q.Name])
+	})
 	if len(changed) == 0 {
 		return nil
 	}
@@ -104,7 +106,7 @@ func (e *Edit) explainOwnPolicies(around rmqtopology.Surroundings) Findings {
 
 	effect := "Apply updates it in place."
 	switch {
-	case !e.Policies.AreUsed:
+	case changed[0].Policy == nil:
 		effect = "Apply deletes it, because the queue's settings are in its arguments."
 	case changesDelay:
 		effect += " Existing messages keep their old delay, and newer messages wait behind them."
@@ -165,7 +167,9 @@ func CapacityCutOf(q rmqtopology.Queue, policies []rmqtopology.Policy) (cut Capa
 	cut.before = q.Capacity(policies)
 	// A classic queue applies a policy's new limit before its new overflow (measured on 3.10), so it is safe only if it
 	// already rejects publishes when full.
-	cut.after.RejectsWhenFull = cut.after.RejectsWhenFull && cut.before.RejectsWhenFull
+	if q.Type != rmqtopology.Quorum {
+		cut.after.RejectsWhenFull = cut.after.RejectsWhenFull && cut.before.RejectsWhenFull
+	}
 	return cut, !cut.after.RejectsWhenFull && cut.after.MayFallShortOf(cut.before)
 }
 

@@ -35,7 +35,7 @@ func TestMergePolicies(t *testing.T) {
 func editOfPolicies(queues, applied []rmqtopology.Queue, inState map[string]map[string]string) *Edit {
 	return &Edit{
 		Resource: Resource{Objects: rmqtopology.Objects{Queues: queues}, StateQueues: applied},
-		Policies: OwnPolicies{IsKnown: true, AreUsed: queues[0].Policy != nil, InState: inState},
+		Policies: OwnPolicies{IsKnown: true, InState: inState},
 	}
 }
 

@@ -39,11 +39,15 @@ func policyConflictError(q rmqtopology.Queue, other rmqtopology.Policy, vhost st
 	if other.MayMatch(q) {
 		matchText = "has a pattern that cannot be evaluated and may match"
 	}
+	withoutPolicy := fmt.Sprintf("set settings_via = %q", rmqtopology.ViaArguments)
+	if q.HasPolicyForLimits() {
+		withoutPolicy = "move the limits to extra_arguments"
+	}
 	return fmt.Errorf("%s (pattern %q, priority %d, which sets %s) %s queue %q in vhost %q too. RabbitMQ applies only "+
 		"one policy to a queue, so %s. Exclude the queue from that pattern, set merge_policy = true to copy its keys, "+
-		"or set settings_via = %q",
+		"or %s",
 		other, other.Pattern, other.Priority, strings.Join(slices.Sorted(maps.Keys(other.Definition)), ", "), matchText,
-		q.Name, vhost, consequence, rmqtopology.ViaArguments)
+		q.Name, vhost, consequence, withoutPolicy)
 }
 
 // checkPolicyConflicts refuses a queue's own policy if another policy matches. It only warns if the queue's own policy

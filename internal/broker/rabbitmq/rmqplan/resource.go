@@ -26,12 +26,14 @@ type Resource struct {
 	Ignore, Acknowledged []string
 	// StateQueues are the queues that the state describes.
 	StateQueues []rmqtopology.Queue
+	// Successors is [Change.Successors].
+	Successors map[string]string
 	// StateBindings are the bindings that a topic owns before the apply.
 	StateBindings []rmqtopology.Binding
 	// ExclusiveBindings is the value of a topic's exclusive_bindings.
 	ExclusiveBindings bool
-	// Merge is the value of merge_policy: the policy that the provider creates for each queue also gets the keys of
-	// another policy that matches the queue.
+	// Merge is true if the policy that the provider creates for each queue also gets the keys of another policy that
+	// matches the queue.
 	Merge bool
 	// StateExchanges has the state's exchanges, in the form that [CheckExchange] takes.
 	StateExchanges []string

@@ -46,15 +46,8 @@ func TestNeedsMembers(t *testing.T) {
 
 func TestAdvice(t *testing.T) {
 	t.Parallel()
-	live, limited := quorum(topology.Arguments{}).Arguments, quorum(topology.Arguments{"x-max-length": int64(5)})
-	advice := func(from string, q rmqtopology.Queue) string {
-		return QueueStep(from, q, Options{}).PolicyAdvice("/", live, []string{from}, nil)
-	}
 	other := []rmqtopology.Policy{{Pattern: ".", ApplyTo: "exchanges", Priority: 4, Definition: topology.Arguments{}}}
 	for i, test := range []struct{ got, want string }{
-		{advice("q", limited), "\"max-length\" = 5\n    }\n    allow_message_loss = true"},
-		{advice("renamed", limited), ""},
-		{advice("q", classic(topology.Arguments{})), ""},
 		{AlternateAdvice("/", "x", "${a}", nil), `"alternate-exchange" = "$${a}"`},
 		{AlternateAdvice("/", "x", "a", other), "priority = 5"},
 	} {

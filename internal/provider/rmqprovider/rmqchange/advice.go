@@ -23,14 +23,13 @@ func withOverrideHint(err error) error {
 	}
 }
 
-// policyAdvice gathers the facts for [rmqplan.Step.PolicyAdvice].
-func policyAdvice(ctx context.Context, view *rmqadmin.View, vhost string, s rmqplan.Step, queues []string) string {
-	policies, err := view.Policies(ctx, vhost)
+// limitAdvice gathers the facts for [rmqplan.Step.LimitAdvice].
+func limitAdvice(ctx context.Context, view *rmqadmin.View, vhost string, s rmqplan.Step) string {
 	live, found, _ := view.FindQueue(ctx, vhost, s.From)
-	if err != nil || !found {
+	if !found {
 		return ""
 	}
-	return s.PolicyAdvice(vhost, live.Arguments, queues, policies)
+	return s.LimitAdvice(live.Arguments)
 }
 
 // AlternateAdvice returns the Terraform code of a policy that gives an exchange its first alternate exchange. It

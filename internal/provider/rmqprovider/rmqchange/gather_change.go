@@ -114,7 +114,7 @@ func (g *QueueGatherer) stepFacts(ctx context.Context, s rmqplan.Step) (f rmqpla
 	if err != nil {
 		f.Err = withOverrideHint(err)
 		if migration.NeedsIdle(err) {
-			f.Advice = policyAdvice(ctx, view, c.VHost, s, oldQueuesOf(g.Facts.Change.Steps))
+			f.Advice = limitAdvice(ctx, view, c.VHost, s)
 		}
 		return f
 	}
@@ -125,7 +125,7 @@ func (g *QueueGatherer) stepFacts(ctx context.Context, s rmqplan.Step) (f rmqpla
 		f.PublishedByName = published.Lately
 	}
 	if f.PublishedByName > 0 {
-		f.Advice = policyAdvice(ctx, view, c.VHost, s, []string{s.From})
+		f.Advice = limitAdvice(ctx, view, c.VHost, s)
 	}
 	f.HasAMQP10Clients = !s.Options.Discard && view.HasAMQP10Clients(ctx, c.VHost)
 	return f

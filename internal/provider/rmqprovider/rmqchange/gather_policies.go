@@ -21,7 +21,7 @@ func (g *QueueGatherer) readPolicymaker(ctx context.Context) {
 	}
 }
 
-// countOverflow counts the messages that a change of a queue's own policy would drop or refuse.
+// countOverflow counts the messages that a change of a queue's own policy would drop, refuse or keep too long.
 func (g *QueueGatherer) countOverflow(ctx context.Context, q rmqtopology.Queue) {
 	view, err := g.ViewForChecks()
 	if err != nil {
@@ -42,6 +42,13 @@ func (g *QueueGatherer) countOverflow(ctx context.Context, q rmqtopology.Queue) 
 		f.Overflows = append(f.Overflows, rmqplan.Overflow{Queue: q.Name, Loss: loss, IsCounted: depth.Known})
 	}
 	f.Full = append(f.Full, g.FullQueues(ctx, OwnPolicyWrite(g.edit.VHost, q))...)
+
+	if rmqplan.ShortensRetention(q, g.Facts.Around.Policies) {
+		depths, _ := view.NonEmptyQueues(ctx, g.edit.VHost, []string{q.Name}) // a warning needs evidence
+		if len(depths) > 0 && depths[0].Known {
+			f.Older = rmqplan.OlderMessages{Queue: q.Name, Depth: depths[0].String()}
+		}
+	}
 }
 
 // FullQueues counts the messages of the queues to which a planned write gives a lower length limit. It ignores errors,

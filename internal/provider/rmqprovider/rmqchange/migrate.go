@@ -40,7 +40,7 @@ func (rt *Runtime) recreate(ctx context.Context, vhost string, s rmqplan.Step, d
 		return fmt.Errorf("%w. The queue was not changed", withOverrideHint(err))
 	}
 	if _, wasUndone := errors.AsType[*migration.UndoneError](err); wasUndone && migration.NeedsIdle(err) {
-		return fmt.Errorf("%w.%s", withOverrideHint(err), policyAdvice(ctx, admin.View(), vhost, s, []string{s.From}))
+		return fmt.Errorf("%w.%s", withOverrideHint(err), limitAdvice(ctx, admin.View(), vhost, s))
 	}
 	if !shouldCleanUpNow(err) {
 		return unfinishedError(err, vhost, s.From, report)

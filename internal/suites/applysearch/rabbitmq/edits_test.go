@@ -223,6 +223,8 @@ func supportingQueue() table {
 func deadLetterEdits() table {
 	return table{
 		"name":            draw(5, rename),
+		"retention":       search.OneOf("", `"14d"`, `"30d"`).WithWeight(3),
+		"max_length":      search.OneOf("", "200000").WithWeight(3),
 		"work_queue_type": search.OneOf("", `"classic"`).If(under("rabbitkit")).WithWeight(3),
 	}
 }

@@ -235,6 +235,14 @@ func drawEstate(t *rapid.T) search.Estate {
 	if staysInOneVHost && e.Resources[orders]["sequence_shards"] == "" && search.Chance(t, 10) {
 		e.Setup[silentJob] = "true"
 	}
+
+	// Other edits must keep the limits.
+	if search.Chance(t, 20) {
+		e.Resources[orders]["max_length"] = "200000"
+		for _, address := range e.Addresses(dlqType) {
+			e.Resources[address]["retention"] = `"14d"`
+		}
+	}
 	return e.Estate
 }
 

@@ -37,6 +37,9 @@ func topicEdits() table {
 		"dead_letter_via":   search.OneOf("", `"publish"`),
 		"delivery_limit":    search.OneOf("", "100", "200").If(isQuorum).WithWeight(6),
 		"hold_queues":       draw(3, toggleLadder),
+		"max_length":        search.OneOf("", "200000", "300000").WithWeight(4),
+		"max_length_bytes":  search.OneOf("", "1000000000").WithWeight(2),
+		"message_ttl":       search.OneOf("", `"1d"`, `"2d"`).WithWeight(4),
 		"max_priority":      search.OneOf("", "5").If(func(at search.Target) bool { return !isQuorum(at) }).WithWeight(3),
 		"park":              search.OneOf("", `"publish"`).If(has("parked_queue")).If(lacks("hold_queues")),
 		"parked_queue": draw(2, func(t *rapid.T, at search.Target) []search.Change {

@@ -3,6 +3,7 @@ package rabbitmq
 import (
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -16,6 +17,7 @@ const acceptsClassic = `acknowledge_warnings = ["in_place_on_classic"]` + "\n"
 var (
 	standard  = style{}
 	viaPolicy = style{name: "settings_via policy", all: `settings_via = "policy"`}
+	limited   = style{name: "limits", topic: "max_length = 5000\nmessage_ttl = \"1d\"", deadLetter: `retention = "14d"`}
 	aceMQ     = style{name: "acemq", all: `convention = "acemq"`}
 	shove     = style{name: "shove", all: `convention = "shove"`, topic: acceptsClassic}
 	queuey    = style{name: "queuey", all: `convention = "queuey"`, topic: acceptsClassic}
@@ -92,7 +94,24 @@ func conventionChanges() (changes []change) {
 		}
 	}
 
+	setOwnPolicy := func(definition table) func(queue) {
+		return func(q queue) {
+			q.v.request(q.t, http.MethodPut, "policies", "redeliver:"+q.name, table{
+				"pattern": "^" + regexp.QuoteMeta(q.name) + "$", "apply-to": "queues", "priority": 1000, "definition": definition,
+			})
+		}
+	}
+	lowerLimit := setOwnPolicy(table{"max-length": 2, "message-ttl": day})
+
+	// The manifest does not state the retention, so verify cannot tell its drift from an edit.
+	shorterRetention := managed(dead, "retention lowered", "after 1s", setOwnPolicy(table{"message-ttl": 1000}), expires)
+	shorterRetention.Verify = passes
+
 	return append(changes,
+		limited.of(work, managed(work, "own policy deleted", "without bound", removeOwnPolicy, nil)),
+		limited.of(work, managed(work, "limit lowered", "at most 2 messages", lowerLimit, nil)),
+		limited.of(dead, shorterRetention),
+		limited.of(work, managed(dead, "deleted", "are lost", queue.remove, stores(0))),
 		viaPolicy.of(work, managed(work, "own policy deleted", "discarded", removeOwnPolicy, missesNext)),
 		viaPolicy.of(hold, managed(hold, "own policy deleted", "stay in the queue", removeOwnPolicy, nil)),
 		aceMQ.of(hold, managed(hold, "return route deleted", "retries are lost", removeReturnRoute, missesNext)))

@@ -122,6 +122,9 @@ func (p policy) on(role topology.Role, kind string) change {
 	if p.effect != "" {
 		c.Kind = drift.KindHazard
 		c.Verify = driftsearch.Fails // as in earlier releases
+		if isRetention := role == dead && p.definition["message-ttl"] == 7*day; isRetention {
+			c.Verify = warns // verify does not know whether the configuration manages the policy
+		}
 		c.Follow = on(role, func(q queue) { q.v.request(q.t, http.MethodDelete, collection, q.policyName(), nil) })
 	}
 	return c

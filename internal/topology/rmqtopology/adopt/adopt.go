@@ -103,7 +103,9 @@ type Queue struct {
 	rmqtopology.CustomQueue
 	// Ignore lists the arguments that the Terraform resource would declare, but the live queue gets from a policy.
 	Ignore []string
-	// ViaPolicy is true if the queue has a policy that the provider wrote. Arguments include its settings.
+	// Limits are those of a policy that the provider wrote for them alone.
+	Limits topology.Arguments
+	// ViaPolicy is true if the provider wrote a policy with other settings. Arguments include them.
 	ViaPolicy bool
 	// Hazards are those of operator policies, which no resource can manage. An import acknowledges them.
 	Hazards []topology.Finding
@@ -113,7 +115,8 @@ type Queue struct {
 func (v *VHost) Queue(role topology.Role, name string) Queue {
 	live := v.queues[name]
 	q := Queue{CustomQueue: rmqtopology.CustomQueue{Role: role, VHost: v.name, Name: name, Type: live.Type, Arguments: live.Arguments.Clone()}}
-	if own, ok := v.ownPolicies[name]; ok {
+	q.Limits = v.limits(role, name)
+	if own, ok := v.ownPolicies[name]; ok && q.Limits == nil {
 		q.Arguments, q.ViaPolicy = own.MergeWithArguments(live.Arguments), true
 	}
 	delete(q.Arguments, rmqtopology.ArgQueueType)
@@ -143,6 +146,11 @@ func (v *VHost) Queue(role topology.Role, name string) Queue {
 	return q
 }
 
+func (v *VHost) limits(role topology.Role, name string) topology.Arguments {
+	q := rmqtopology.Queue{Role: role, Name: name, Type: v.queues[name].Type}
+	return q.LiveLimits(topology.Custom, v.routes.Policies(name))
+}
+
 // Topic is the Terraform configuration of an existing work queue.
 type Topic struct {
 	rmqtopology.Spec
@@ -156,7 +164,7 @@ func (v *VHost) Topic(name string) Topic {
 	t := Topic{Spec: rmqtopology.Spec{
 		Identity: rmqtopology.Identity{Topic: name, VHost: v.name, Convention: topology.Custom}, QueueType: q.Type, Bindings: q.Bindings,
 		DeadLetterQueue: failures.deadLetter, ParkedQueue: failures.parked, AllowMessageLoss: failures.deadLetter == "",
-		Extra: map[topology.Role]topology.Arguments{topology.RoleWork: q.Arguments},
+		Extra: map[topology.Role]topology.Arguments{topology.RoleWork: q.Arguments}, Limits: q.Limits,
 		Retry: topology.RetryPolicy{Jitter: topology.DefaultJitter},
 	}}
 	if failures.isPublishedTo {

@@ -58,7 +58,8 @@ func (v *VHost) loopsThrough(work, hold string) bool {
 // dead-letter queue.
 func (v *VHost) isHoldQueue(name string) bool {
 	route, hasRoute := v.Route(name)
-	if !hasRoute || v.ttl(name) == 0 {
+	hasLimits := v.limits(topology.RoleWork, name) != nil // a hold queue's own policy also has its route
+	if !hasRoute || v.ttl(name) == 0 || hasLimits {
 		return false
 	}
 	targets := v.deadLetterTargets(name)

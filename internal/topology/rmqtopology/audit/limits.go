@@ -76,8 +76,18 @@ func lengthLimit(c rmqtopology.Capacity) string {
 	return ""
 }
 
+// isOwnLimit reports whether a dead-letter queue has a setting from its resource's retention or max_length, which are
+// its owner's decision.
+func (v *vhost) isOwnLimit(q *queue, key string) bool {
+	deadLetters := q.Topology()
+	deadLetters.Role = topology.RoleDeadLetter
+
+	limit := deadLetters.LiveLimits(topology.Redeliver, v.routes.Policies(q.Name))[key]
+	return limit != nil && limit == q.settings[key]
+}
+
 func (v *vhost) checkExpiry(q *queue) {
-	if q.hasTTL && !q.hasRoute {
+	if q.hasTTL && !q.hasRoute && !v.isOwnLimit(q, rmqtopology.ArgMessageTTL) {
 		v.report(RuleExpires, topology.SeverityWarning, q.Name,
 			fmt.Sprintf("Dead-letter %s discards its messages after %s.", q, formatMillis(q.ttl)),
 			"Remove the message TTL from its arguments or policy, or alert on its depth well within that time.")
@@ -90,6 +100,8 @@ func (v *vhost) checkOverflow(q *queue) {
 	var loss, source string
 	switch {
 	case limit == "":
+		return
+	case !capacity.RejectsWhenFull && v.isOwnLimit(q, rmqtopology.ArgMaxLength):
 		return
 	case !capacity.RejectsWhenFull && !q.hasRoute:
 		loss = "discards its oldest messages"

@@ -247,7 +247,8 @@ func (o object) conflictRisks(q rmqtopology.Queue, change Change, concurrent []C
 	if p == nil || !o.mayMatch(*p) {
 		return nil
 	}
-	const mergeHint = "or set merge_policy = true on the queue's resource and list this policy in its depends_on"
+	const mergeHint = "or let the queue copy it: list this policy in the depends_on of the queue's resource, and set " +
+		"merge_policy = true there"
 	switch own := rmqtopology.OwnPolicy(q.Name, o.policies); {
 	case q.Policy != nil:
 		return []Risk{{

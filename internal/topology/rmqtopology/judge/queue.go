@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -30,7 +29,7 @@ func (q Queue) PolicyEffects() (harmful, ordinary []rmqtopology.Effect) {
 }
 
 func (q Queue) sortEffects() (harmful, ordinary []rmqtopology.Effect) {
-	harmful, others := q.JudgeEffects(q.Effects(q.Around.Policies, q.LivePolicy))
+	harmful, others := q.JudgeEffects(q.ForeignEffects(q.Around.Policies, q.LivePolicy))
 	for _, e := range others {
 		if q.Spec != nil && q.Role == topology.RoleWork && q.Spec.EndsRetriesEarly(e) {
 			harmful = append(harmful, e)
@@ -71,14 +70,17 @@ func (q Queue) DelayByPolicy() []topology.Finding {
 	}}
 }
 
-// Drops judges the limits that a dead-letter or parked queue has by its arguments or its own policy.
+// Drops judges the limits that a dead-letter or parked queue has by its arguments or its own policy. Those that come
+// from its attributes are its owner's decision.
 func (q Queue) Drops() (hazards []topology.Finding) {
 	if q.Role == topology.RoleWork || q.Role == topology.RoleHold {
 		return nil
 	}
 
 	for _, key := range rmqtopology.LossyArguments(q.Convention, q.Settings()) {
-		if q.isRetention(key) {
+		isChosen := q.Limits[key] != nil || q.IsRetention(key, q.Settings())
+		isCopied := q.HasPolicyForLimits() && q.Arguments[key] == nil // [Queue.PolicyEffects] judges it
+		if isChosen || isCopied {
 			continue
 		}
 
@@ -87,16 +89,6 @@ func (q Queue) Drops() (hazards []topology.Finding) {
 		hazards = append(hazards, h)
 	}
 	return hazards
-}
-
-// leastRetention is the shortest TTL that leaves time to find a dead letter after a long weekend.
-const leastRetention = 4 * 24 * time.Hour
-
-// isRetention reports whether one of the queue's own settings is a TTL for failed messages that its owner may choose.
-func (q Queue) isRetention(key string) bool {
-	isFailureQueue := q.Role == topology.RoleDeadLetter || q.Role == topology.RoleParked
-	ttl, _ := q.Settings()[key].(int64)
-	return isFailureQueue && key == rmqtopology.ArgMessageTTL && ttl >= leastRetention.Milliseconds()
 }
 
 func (q Queue) settingHazard(key string) topology.Finding {
@@ -132,6 +124,7 @@ func (q Queue) Unstated(
 	// From here on, q is the live queue.
 	q.Type = live.Type
 	q.Arguments = live.Arguments.Clone()
+	q.Limits = q.LiveLimits(q.Convention, q.Around.Policies)
 	if own := rmqtopology.OwnPolicy(q.Name, q.Around.Policies); own != nil {
 		q.Arguments = own.MergeWithArguments(q.Arguments)
 	}
@@ -187,7 +180,7 @@ func (q Queue) isHarmful(key string) bool {
 		return false
 	}
 
-	if q.isRetention(key) {
+	if q.IsRetention(key, q.Settings()) || q.Limits[key] != nil {
 		return false
 	}
 

@@ -29,7 +29,7 @@ func (v *Index) omittedHoldQueues(r rmqtopology.Recognised, refs []rmqtopology.H
 		if slices.ContainsFunc(refs, func(ref rmqtopology.HoldRef) bool { return ref.Name == q.Name }) {
 			continue
 		}
-		live, _ := v.liveQueue(q.Name)
+		live := v.liveQueue(r.Convention, topology.RoleHold, q.Name)
 		ttl, hasTTL := live.Arguments[rmqtopology.ArgMessageTTL].(int64)
 		want, nameHasDelay, ok := expectedHoldQueue(r, q.Name, time.Duration(ttl)*time.Millisecond)
 		if !ok {

@@ -43,7 +43,8 @@ func NewIndex(s definitions.Snapshot) *Index {
 	for _, q := range s.Queues {
 		v.queues[q.Name] = q
 		queue := rmqtopology.Queue{Name: q.Name, Arguments: q.Arguments}
-		if p, ok := ownPolicies[q.Name]; ok {
+		// A work queue's TTL must not make it look like a hold queue.
+		if p, ok := ownPolicies[q.Name]; ok && v.Limits(topology.Custom, topology.RoleWork, q.Name) == nil {
 			queue.Arguments = p.MergeWithArguments(q.Arguments)
 		}
 		v.sortedQueues = append(v.sortedQueues, queue)
@@ -89,17 +90,23 @@ func (v *Index) holdsOf(r rmqtopology.Recognised) []rmqtopology.Queue {
 }
 
 // liveQueue returns a queue for comparison with the computed queue. Its arguments include the settings of its
-// own policy.
-func (v *Index) liveQueue(name string) (q rmqtopology.LiveQueue, viaPolicy bool) {
+// own policy, unless that is for its [Index.Limits].
+func (v *Index) liveQueue(c topology.Convention, role topology.Role, name string) rmqtopology.LiveQueue {
 	definition := v.queues[name]
-	q = rmqtopology.LiveQueue{
+	q := rmqtopology.LiveQueue{
 		Name: name, Type: definition.Type, Durable: definition.Durable, AutoDelete: definition.AutoDelete,
 		Exclusive: definition.Exclusive, Arguments: definition.Arguments,
 	}
-	if own := v.ownPolicy(name); own != nil {
-		q.Arguments, viaPolicy = own.MergeWithArguments(definition.Arguments), true
+	if own := v.ownPolicy(name); own != nil && v.Limits(c, role, name) == nil {
+		q.Arguments = own.MergeWithArguments(definition.Arguments)
 	}
-	return q, viaPolicy
+	return q
+}
+
+// Limits is [rmqtopology.Queue.LiveLimits] for a queue in this role.
+func (v *Index) Limits(c topology.Convention, role topology.Role, name string) topology.Arguments {
+	q := rmqtopology.Queue{Role: role, Name: name, Type: v.queues[name].Type}
+	return q.LiveLimits(c, v.Policies)
 }
 
 // ownPolicy returns a queue's own policy, or nil if that is missing or does not apply to the queue.
@@ -209,7 +216,7 @@ func (v *Index) closestCandidate(candidates []rmqtopology.Recognised) rmqtopolog
 	case first.ParkedQueue != "":
 		role, name = topology.RoleParked, first.ParkedQueue
 	}
-	live, _ := v.liveQueue(name)
+	live := v.liveQueue(first.Convention, role, name)
 	if id, ok := rmqtopology.GuessIdentity(role, v.VHost, name, live.Arguments); ok {
 		for _, c := range candidates {
 			if c.Convention == id.Convention {
@@ -262,10 +269,12 @@ func (v *Index) deduplicateQueues(all []rmqtopology.Recognised) []rmqtopology.Re
 
 // Extra returns the live arguments that the convention does not compute, if they are the same on all queues.
 // otherDiffs describes the other differences.
-func (v *Index) Extra(queues []rmqtopology.Queue) (extra topology.Arguments, otherDiffs []string) {
+func (v *Index) Extra(
+	c topology.Convention, queues []rmqtopology.Queue,
+) (extra topology.Arguments, otherDiffs []string) {
 	allEqual := true
 	for i, q := range queues {
-		live, _ := v.liveQueue(q.Name)
+		live := v.liveQueue(c, q.Role, q.Name)
 		queueExtra, mergedSettings := topology.Arguments{}, v.mergedSettings(q.Name)
 		for _, d := range rmqtopology.DiffQueue(q, live) {
 			if d.Meaning == topology.EqualInEffect {
@@ -367,7 +376,7 @@ func (v *Index) recogniseWork(t *Topic) {
 		name = t.ShardQueueName(0)
 		s.Sequenced, s.SequenceShards = true, t.Shards
 	}
-	live, _ := v.liveQueue(name)
+	live := v.liveQueue(t.Convention, topology.RoleWork, name)
 	arguments := live.Arguments.Clone()
 	arguments[rmqtopology.ArgQueueType], s.DeadLetterQueue = string(live.Type), t.DeadLetterQueue
 	s = s.WithLiveArguments(arguments)

@@ -71,7 +71,7 @@ func (v *Index) firstMismatch(t Topic) string {
 		return fmt.Sprintf("queue %q is missing", t.Spec.DeadLetterQueue)
 	}
 	for _, objects := range all {
-		extra, otherDiffs := v.Extra(objects.Queues)
+		extra, otherDiffs := v.Extra(t.Convention, objects.Queues)
 		if len(otherDiffs) > 0 {
 			return otherDiffs[0]
 		}
@@ -79,7 +79,7 @@ func (v *Index) firstMismatch(t Topic) string {
 			return "a queue has " + rmqtopology.ArgExpires
 		}
 		for _, q := range objects.Queues {
-			live, _ := v.liveQueue(q.Name)
+			live := v.liveQueue(t.Convention, q.Role, q.Name)
 			q.Arguments = live.Arguments
 			if undeclaredArgs, _ := q.LibraryMismatch(t.Convention); len(undeclaredArgs) > 0 && len(extra) > 0 {
 				return fmt.Sprintf("queue %q has arguments that its library does not declare", q.Name)
