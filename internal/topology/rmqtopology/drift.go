@@ -31,8 +31,9 @@ func (q Queue) Compare(
 	}
 	policyValues := map[string]string{}
 	for _, e := range (Queue{Name: live.Name, Type: live.Type, Arguments: live.Arguments}).Effects(policies, livePolicy) {
-		// The queue's own policy may lower an argument that its resource ignores.
-		isIntended := e.Argument == "" || e.Policy.Name == OwnPolicyName(q.Name)
+		// A limit may lower an argument that the queue's resource ignores.
+		isLimit := e.Policy.Name == OwnPolicyName(q.Name) && q.LiveLimits(c, policies)[e.Key] != nil
+		isIntended := e.Argument == "" || isLimit
 		if _, isWanted := q.Arguments[e.Key]; isWanted && isIntended {
 			policyValues[e.Key] = e.Effective
 		}

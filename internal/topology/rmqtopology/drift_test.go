@@ -75,11 +75,12 @@ func comparePlanAndVerify(t *testing.T, r *rand.Rand) {
 	}
 }
 
-// policyRestores reports whether a policy sets a removed argument to its wanted value. A plan puts the argument back.
-// Verify must pass, because a manifest does not say whether a setting is an argument or a policy.
+// policyRestores reports whether a policy sets a removed argument, or lowers a limit, to its wanted value. A plan
+// repairs the argument. Verify must pass, because a manifest does not say whether a setting is an argument or a policy.
 func policyRestores(want Queue, live LiveQueue, key string, policies []Policy) bool {
 	effects := Queue{Name: live.Name, Type: live.Type, Arguments: live.Arguments}.Effects(policies, "")
-	return live.Arguments[key] == nil && slices.ContainsFunc(effects, func(e Effect) bool {
+	isLimit := want.LiveLimits(topology.Custom, policies)[key] != nil
+	return (live.Arguments[key] == nil || isLimit) && slices.ContainsFunc(effects, func(e Effect) bool {
 		return e.Key == key && e.Effective == topology.CanonicalJSON(want.Arguments[key])
 	})
 }

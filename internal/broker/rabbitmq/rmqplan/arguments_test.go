@@ -141,7 +141,7 @@ func TestAnArgumentMovesToAPolicy(t *testing.T) {
 		"The plan removes x-other":        {"x-other": "7"},
 	} {
 		live[rmqtopology.ArgQueueType] = `"quorum"`
-		c := Change{LiveArguments: map[string]map[string]string{q.Name: live}}
+		c := Change{LiveArguments: map[string]map[string]string{q.Name: live}, MovesSettings: true}
 
 		got := indented(c.describeChanges(q))
 		if !strings.Contains(got, want) || strings.Contains(got, " moves") != (live["x-max-length"] == "5") {
