@@ -15,6 +15,7 @@
 //	move.go             one run, and its checks before the first message
 //	receive.go          its loop over deliveries, and their prefetch
 //	settle.go           copying a message, and acking its original
+//	batch.go            bounding the duplicates under a large prefetch
 //	late.go             messages that arrive during a run and are delivered in place of older ones
 //	finish.go           the end of a run: last confirms, acks and requeues
 //	keep.go             leaving a message in a queue that has a low delivery limit
@@ -28,8 +29,8 @@
 // # What it promises
 //
 // A message is acked only after its copy was routed to a queue and confirmed. So no crash loses a message. A message is
-// duplicated if its copy arrived but its ack did not. That affects at most the messages in flight when a run is killed
-// or a connection is lost. To resume an interrupted run, run it again.
+// duplicated if its copy arrived but its ack did not. That affects at most [DefaultPrefetch] messages when a run is
+// killed or a connection is lost. To resume an interrupted run, run it again.
 //
 // A run scans no more messages than the queue had when it began, so that a message that comes back is not moved twice,
 // and a queue can be moved to itself. Messages are published in the order in which the queue delivers them.

@@ -1,10 +1,8 @@
 package rmqtransfer
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
@@ -23,15 +21,7 @@ func (m *mover) finish(ctx context.Context) error {
 	m.endWatch()
 	m.settleAll(ctx)
 	err = errors.Join(err, m.receiveRequeued(ctx))
-	slices.SortFunc(m.deferredAcks, func(a, b pendingAck) int { return cmp.Compare(a.tag, b.tag) })
-	tags := make([]uint64, len(m.deferredAcks))
-	for i, d := range m.deferredAcks {
-		tags[i] = d.tag
-	}
-	ackedCount := s.ackLast(tags)
-	for i, d := range m.deferredAcks {
-		m.countResult(d, i < ackedCount)
-	}
+	m.ackTogether()
 	if !s.ch.IsClosed() && !m.guard.requeuesByClosing() {
 		err = errors.Join(err, s.requeueHeld(m.guard != nil && m.guard.isHold))
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tcpproxy"
 )
 
 // yard is a vhost with queues to move messages between.
@@ -524,6 +525,52 @@ func TestConnectionsClosed(t *testing.T) {
 
 			// An unconfirmed copy may have arrived, and each of the two cuts can lose a window of acks.
 			testkit.ExpectDelivered(t, ids, y.drain("to"), unconfirmed+2*DefaultPrefetch)
+		})
+	}
+}
+
+// TestLargePrefetchDuplicatesOneWindow: the source is far away, so its acks are slower than the copies.
+func TestLargePrefetchDuplicatesOneWindow(t *testing.T) {
+	t.Parallel()
+	const messages = 6 * DefaultPrefetch
+	for kind, args := range queueKinds {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			y := newYard(t, rmqtest.Shared(t))
+			y.declare("from", args)
+			y.declare("to", args)
+			ids := y.fill("from", messages)
+
+			o := y.options("from", "to")
+			o.Follow = true
+			o.Prefetch = messages
+
+			proxy := tcpproxy.New(t, y.b.Address(), tcpproxy.Delay(200*time.Millisecond))
+			far, err := amqp.NewBroker(amqp.Config{URL: proxy.Rewrite(y.url), Name: t.Name()})
+			testkit.Must(t, err)
+			dialNear := o.Dial
+			o.Dial = func(ctx context.Context, purpose string) (*amqp.Conn, error) {
+				if strings.Contains(purpose, "publisher") {
+					return dialNear(ctx, purpose)
+				}
+				return far.Dial(ctx, purpose)
+			}
+
+			o.Edit = func(d *amqp091.Delivery, _ *amqp091.Publishing) {
+				if d.MessageId == ids[messages/2-1] {
+					proxy.Close()
+				}
+			}
+			if r, err := Move(t.Context(), o); err == nil {
+				t.Fatalf("the move has outlived its connection: %s", r)
+			}
+
+			testkit.WaitFor(t, func() (bool, string) {
+				r, err := Move(t.Context(), y.options("from", "to"))
+				testkit.Must(t, err)
+				return r.Moved > 0, "the broker has not requeued the rest"
+			})
+			testkit.ExpectDelivered(t, ids, y.drain("to"), DefaultPrefetch)
 		})
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-// DefaultPrefetch is how many messages are in flight at a time.
+// DefaultPrefetch is how many messages are in flight at a time, and the most that a kill can duplicate.
 const DefaultPrefetch = 256
 
 // Dial opens a connection to the broker, as (*amqp.Broker).Dial does. purpose becomes part of its name.
@@ -66,7 +66,8 @@ type Options struct {
 	// The first message is an exception, and may be twice that size.
 	Bytes int64
 
-	// Prefetch is how many messages are in flight at a time.
+	// Prefetch is how many messages the run takes ahead of its acks. A value above DefaultPrefetch is for Follow: it keeps
+	// messages from other consumers, but the run still copies only DefaultPrefetch at a time.
 	//
 	// Defaults to DefaultPrefetch, or to the number of messages that Rate allows in a few seconds.
 	Prefetch int

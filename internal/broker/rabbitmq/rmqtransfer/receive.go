@@ -37,7 +37,7 @@ func (m *mover) scan(ctx context.Context) error {
 			return err
 		}
 		deliveries, wait := m.source.deliveries, idleWait
-		if pause := time.Until(m.nextPublishAt); m.inFlight >= m.opts.Prefetch || !hasCapacity {
+		if pause := time.Until(m.nextPublishAt); m.isWindowFull() || !hasCapacity {
 			deliveries = nil
 		} else if pause > 0 {
 			deliveries, wait = nil, pause
@@ -77,6 +77,9 @@ func (m *mover) scan(ctx context.Context) error {
 			case now.Sub(idleSince) > starvationTimeout:
 				return fmt.Errorf("queue %q: %w", m.opts.Source, errStarved)
 			}
+		}
+		if err := m.endBatch(ctx); err != nil {
+			return err
 		}
 		if err := m.renewConsumer(); err != nil {
 			return err

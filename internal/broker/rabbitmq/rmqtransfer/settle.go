@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
@@ -124,9 +125,9 @@ func (m *mover) settle(r copyResult) error {
 }
 
 // ack acks a message whose copy was confirmed. Each ack frees a prefetch slot, which the broker fills with another
-// message. So the ack is deferred if the consumer should get no more messages.
+// message. So the ack is deferred if the consumer should get no more messages, or until the end of its batch.
 func (m *mover) ack(d pendingAck) {
-	if m.isClosing || !m.source.mayAck(d.tag, m.scanLimit) {
+	if m.isClosing || m.copiesInBatches() || !m.source.mayAck(d.tag, m.scanLimit) {
 		m.deferredAcks = append(m.deferredAcks, d)
 		return
 	}
@@ -150,6 +151,23 @@ func (m *mover) ackDeferred() {
 	m.deferredAcks = nil
 	for _, d := range acks {
 		m.ack(d)
+	}
+}
+
+// ackTogether sends all deferred acks, in as few frames as it can. No copy may be in flight.
+func (m *mover) ackTogether() {
+	acks := m.deferredAcks
+	m.deferredAcks = nil
+
+	slices.SortFunc(acks, func(a, b pendingAck) int { return cmp.Compare(a.tag, b.tag) })
+	tags := make([]uint64, len(acks))
+	for i, d := range acks {
+		tags[i] = d.tag
+	}
+
+	ackedCount := m.source.ackAll(tags)
+	for i, d := range acks {
+		m.countResult(d, i < ackedCount)
 	}
 }
 

@@ -249,24 +249,32 @@ func (s *source) mayAck(tag uint64, limit int) bool {
 }
 
 func (s *source) ack(tag uint64) error {
+	s.countAck(tag)
+	return s.ch.Ack(tag, false)
+}
+
+func (s *source) countAck(tag uint64) {
 	if tag > s.earlierLastTag {
 		s.ackedCount++
 	}
 	s.hasAcked = true
-	return s.ch.Ack(tag, false)
 }
 
-// ackLast acks the last deliveries of a run and returns how many acks were sent. Every other delivery is settled or
-// held, or has a later tag. A channel that closes drops the acks that it has buffered for a slow quorum queue, and it
-// buffers from the 33rd on. So a single multiple-ack covers all tags before the first held delivery. Later tags are
-// acked one by one, and [source.requeueHeld] then waits until the queue has caught up. The tags must be sorted.
-func (s *source) ackLast(tags []uint64) int {
+// ackAll acks the last deliveries of a run or a batch, and returns how many acks were sent. Every other delivery is
+// settled or held, or has a later tag. A channel that closes drops the acks that it has buffered for a slow quorum
+// queue, and it buffers from the 33rd on. So a single multiple-ack covers all tags before the first held delivery.
+// Later tags are acked one by one, and at the end of a run [source.requeueHeld] waits until the queue has caught up.
+// The tags must be sorted.
+func (s *source) ackAll(tags []uint64) int {
+	for _, tag := range tags {
+		s.countAck(tag)
+	}
+
 	beforeHeldCount := len(tags)
 	if len(s.heldTags) > 0 {
 		beforeHeldCount, _ = slices.BinarySearch(tags, slices.Min(s.heldTags))
 	}
 	for i := max(0, beforeHeldCount-1); i < len(tags); i++ {
-		s.hasAcked = true
 		if multiple := i < beforeHeldCount; s.ch.Ack(tags[i], multiple) != nil {
 			if multiple {
 				return 0
