@@ -22,7 +22,7 @@ const (
 	// cancelTimeout is how long the broker may take to cancel the consumer of a deleted queue.
 	cancelTimeout = 15 * time.Second
 	// forwardPrefetch is large enough for the messages that consumers requeue at once. Messages beyond it would be
-	// redelivered to those consumers.
+	// redelivered to those consumers. The forwarding still copies only [rmqtransfer.DefaultPrefetch] at a time.
 	forwardPrefetch = 1 << 14
 )
 
@@ -39,6 +39,8 @@ type drain struct {
 	// stopForwarding is nil until startForwarding is called. forwardedCount counts the messages forwarded since then.
 	stopForwarding func(isDeleted bool)
 	forwardedCount atomic.Int64
+	// isForwarding is true until the forwarding ends.
+	isForwarding atomic.Bool
 	// forwardErr is the error that ended the forwarding. hasSignalEnded is true once consumers are no longer asked to
 	// requeue.
 	forwardErr     atomic.Pointer[error]
@@ -161,6 +163,11 @@ func (d *drain) detachAndMove(ctx context.Context) error {
 	if err := d.detach(); err != nil {
 		return err
 	}
+
+	// The forwarding takes every ready message. A second move beside it would double what a kill can duplicate.
+	if d.isForwarding.Load() {
+		return d.verifyRoutes(ctx, d.queue)
+	}
 	_, err := d.move(ctx, d.queue, nil)
 	return err
 }
@@ -242,9 +249,11 @@ func (d *drain) startForwarding(ctx context.Context) {
 	o.Prefetch = forwardPrefetch
 	var report transfer.Report
 	var wg sync.WaitGroup
+	d.isForwarding.Store(true)
 	wg.Go(func() { d.signalRequeue(ctx) })
 	wg.Go(func() {
 		defer cancel()
+		defer d.isForwarding.Store(false)
 		var err error
 		report, err = rmqtransfer.Move(ctx, o)
 		hasExclusiveConsumer := amqp.ReplyCode(err) == amqp091.AccessRefused

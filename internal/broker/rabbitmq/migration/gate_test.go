@@ -130,9 +130,18 @@ func (g *gate) join(client net.Conn, address string) {
 func (g *gate) pass() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.n++; g.n != g.after || g.shut {
-		return
+	if g.n++; g.n == g.after && !g.shut {
+		g.shutLocked()
 	}
+}
+
+func (g *gate) shutNow() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.shutLocked()
+}
+
+func (g *gate) shutLocked() {
 	g.shut = true
 	for _, conn := range g.conns {
 		_ = conn.Close()

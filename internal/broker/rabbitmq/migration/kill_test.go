@@ -5,6 +5,9 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"time"
+
+	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqtransfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
@@ -135,4 +138,68 @@ func (k *kill) run() int {
 		}
 	}
 	return k.gate.passed()
+}
+
+// A consumer requeues more retries than the run prefetches, and the run is killed while it forwards them.
+func TestKilledWhileRetriesMove(t *testing.T) {
+	t.Parallel()
+	testtier.Full(t)
+	const retries = 30000
+	for _, kind := range []topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum} {
+		t.Run(string(kind), func(t *testing.T) {
+			t.Parallel()
+			k := newKill(t, rmqtest.Shared(t), kind, 0)
+			ids := k.fill(retries)
+			consumer := k.holdUnacked(retries)
+
+			o := k.options()
+			o.Client = k.client(k.gate.management, k.gate.amqp)
+			ended := make(chan error, 1)
+			go func() {
+				_, err := Run(k.ctx, o)
+				ended <- err
+			}()
+
+			k.awaitQueue("orders", func(q amqp091.Queue) bool { return q.Consumers > 1 })
+			testkit.Must(t, consumer.Close())
+			k.awaitQueue(o.Queue.Migrating().TempQueue.Name, func(q amqp091.Queue) bool { return q.Messages > retries/6 })
+			k.gate.shutNow()
+			if err := <-ended; err == nil {
+				t.Fatal("the run has ended before the kill")
+			}
+
+			k.givenBack()
+			k.runTo(k.options())
+			duplicates := k.exactly(inAnyOrder(k.deliveries()), ids, rmqtransfer.DefaultPrefetch)
+			t.Logf("%d duplicates", duplicates)
+		})
+	}
+}
+
+// holdUnacked receives messages on a new channel, and settles none.
+func (y *yard) holdUnacked(count int) *amqp091.Channel {
+	y.t.Helper()
+	ch := rmqtest.Channel(y.t, y.b, y.vhost)
+	testkit.Must(y.t, ch.Qos(count, 0, false))
+	deliveries, err := ch.Consume("orders", "", false, false, false, false, nil)
+	testkit.Must(y.t, err)
+
+	for range count {
+		<-deliveries
+	}
+	return ch
+}
+
+// awaitQueue reads a queue's counts without a pause, because a move passes them quickly.
+func (y *yard) awaitQueue(name string, isReached func(amqp091.Queue) bool) {
+	y.t.Helper()
+	ch := rmqtest.Channel(y.t, y.b, y.vhost)
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
+		q, err := ch.QueueDeclarePassive(name, true, false, false, false, nil)
+		testkit.Must(y.t, err)
+		if isReached(q) {
+			return
+		}
+	}
+	y.t.Fatalf("queue %q has not reached its counts", name)
 }

@@ -121,6 +121,11 @@ func (d *drain) checkWait(ctx context.Context) error {
 	if err := d.releaseStuck(ctx, depth); err != nil {
 		return err
 	}
+
+	// The consumers have not stalled while the forwarding is behind them.
+	if depth.Ready > 0 && d.isForwarding.Load() {
+		d.stall = stallDetector{}
+	}
 	requeuedCount := d.forwardedCount.Load()
 	isStalled := d.stall.observe(depth.Total, requeuedCount, time.Now()) >= d.stallTimeout
 	// Keep waiting if the queue is empty, or in a rename, in which new messages already reach the new queue and its
