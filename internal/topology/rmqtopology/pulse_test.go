@@ -18,6 +18,13 @@ func TestPulseDetector(t *testing.T) {
 		"a deploy in batches":     {[]int{20, 25, 25, 25, 25, 25, 20, 20, 20, 20, 20, 25}, false},
 		"scaling up":              {[]int{5, 10, 15, 20, 25}, false},
 		"repeated leader changes": {[]int{5, 0, 5, 0, 5}, false},
+
+		// The first two were read from RabbitMQ 4.3, while thousands of retries became due.
+		"subscriptions end slowly":      {[]int{91, 86, 87, 81, 85, 80, 80, 82, 76}, true},
+		"subscriptions end quickly":     {[]int{114, 109, 108, 101, 104, 97, 102, 100, 92}, true},
+		"they end without a pulse":      {[]int{114, 109, 108, 101, 101, 97, 98, 92, 85}, false},
+		"a count fails during a resize": {[]int{2, 7, 2, 0, 7}, true},
+		"a deploy in uneven batches":    {[]int{20, 23, 19, 23, 19}, false},
 	} {
 		var d PulseDetector
 		var got bool
