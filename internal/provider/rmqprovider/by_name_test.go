@@ -36,6 +36,7 @@ func (b *bundle) withSilentJob(config string) *commandLine {
 	b.runJob("orders", 0, 3)
 	b.holdsEach("orders", 3)
 	b.awaitPublishes("exchanges/%s/amq.default")
+	b.awaitPublishes("queues/%s/orders")
 	return c
 }
 
@@ -64,6 +65,19 @@ func TestQueueIsNotRecreatedAfterPublishesByName(t *testing.T) {
 	b.limited(70)
 }
 
+func TestSilentQueueIsRecreatedAfterPublishesToAnotherName(t *testing.T) {
+	b := setup(t)
+	c := b.commandLine(b.provider + boundOrders(""))
+	c.Apply()
+	b.runJob("orders-dlq", 0, 3)
+	b.awaitPublishes("exchanges/%s/amq.default")
+
+	c.Configure(b.provider + boundOrders("delivery_limit = 70"))
+	tftest.ExpectNot(t, c.Apply(), "by queue name")
+	b.limited(70)
+	b.holdsEach("orders-dlq", 3)
+}
+
 func TestDriftIsRepairedAfterPublishesByName(t *testing.T) {
 	b := setup(t)
 	c := b.withSilentJob(boundOrders("delivery_limit = 70"))
@@ -84,7 +98,6 @@ resource "redeliver_rabbitmq_topic" "idle" {
   dead_letter_queue = redeliver_rabbitmq_dead_letter_queue.idle.name
 }`
 	c := b.withSilentJob(boundOrders("") + idle)
-	b.awaitPublishes("queues/%s/orders")
 	b.waitCounted("orders", 0)
 	c.Apply("-replace=redeliver_rabbitmq_topic.idle")
 

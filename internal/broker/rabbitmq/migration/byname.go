@@ -31,7 +31,7 @@ func (o Options) guardsByName() bool {
 	return !o.AllowDefaultExchangeLoss && (o.From == "" || o.Queue.Role == topology.RoleWork)
 }
 
-// checkUnusedName refuses to recreate a queue if clients may publish to its name.
+// checkUnusedName refuses to recreate a queue if clients have published by name, and the queue may be their target.
 func (m *run) checkUnusedName(ctx context.Context) error {
 	if !m.NeedsUnusedName || !m.guardsByName() || m.From != "" {
 		return nil
@@ -39,6 +39,12 @@ func (m *run) checkUnusedName(ctx context.Context) error {
 
 	published, err := m.Client.PublishedByName(ctx, m.VHost)
 	if published.Lately == 0 {
+		return err
+	}
+
+	// Read the queue second, so that its counts are no older than the vhost's.
+	mayBeTarget, err := m.Client.MayHaveHadArrivals(ctx, m.VHost, m.Queue.Name)
+	if err != nil || !mayBeTarget {
 		return err
 	}
 	return refusal{&rmqplan.UsedNameError{VHost: m.VHost, Queue: m.Queue.Name, Count: published.Lately}}

@@ -60,7 +60,8 @@ type Options struct {
 	PlannedSources []rmqadmin.NameSource
 	// AllowDefaultExchangeLoss accepts the loss of messages that are sent by name while the queue does not exist.
 	AllowDefaultExchangeLoss bool
-	// NeedsUnusedName refuses to recreate a work queue if any client of the vhost has published by name lately.
+	// NeedsUnusedName refuses to recreate a work queue if any client of the vhost has published by name lately, and the
+	// queue may have had a message in that time.
 	NeedsUnusedName bool
 	// AllowOverflow lets a full queue drop its oldest messages to fit moved messages. Otherwise the moved messages wait
 	// for capacity.

@@ -47,6 +47,33 @@ func TestMessagesFlowWhileAnotherClientWaits(t *testing.T) {
 	}
 }
 
+// The rollback's messages reach the queue, and must not look like those of a publisher that uses its name.
+func TestSecondAttemptIgnoresItsOwnArrivals(t *testing.T) {
+	t.Parallel()
+	y := newYard(t, rmqtest.Shared(t), rmqtopology.Classic)
+	y.fill(1)
+	consumer := y.holdUnacked(1)
+	publish := sync.OnceFunc(func() { rmqtest.Publish(t, y.b, y.vhost, "topic", "order.made", message("new")) })
+	rest := sync.OnceFunc(func() {
+		y.replyByName()
+		testkit.Must(t, consumer.Close())
+	})
+
+	o := y.optionsOfAnEdit()
+	o.Progress = func(p Progress) {
+		switch {
+		case p.Step == StepRest:
+			rest()
+		case p.Waiting != "":
+			publish()
+		}
+	}
+	y.runTo(o)
+
+	y.settled(y.after())
+	y.exactly(inAnyOrder(y.deliveries()), []string{"m00000", "new"}, 0)
+}
+
 func TestStallDetector(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {

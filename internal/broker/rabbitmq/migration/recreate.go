@@ -126,6 +126,9 @@ func (m *run) begin(ctx context.Context, s *state) error {
 	if err := m.checkStart(ctx, *s.queue); err != nil {
 		return err
 	}
+	// A later attempt would take the messages that a rollback returns for a publisher's.
+	m.NeedsUnusedName = false
+
 	if err := m.Client.AwaitMembers(ctx, m.VHost, m.Queue.Name); err != nil {
 		return refuseIfAway(err)
 	}

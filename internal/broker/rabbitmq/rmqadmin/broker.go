@@ -3,6 +3,7 @@ package rmqadmin
 import (
 	"context"
 	"errors"
+	"slices"
 )
 
 // Broker describes a broker, from the management API's overview.
@@ -20,6 +21,8 @@ type Broker struct {
 	StatisticsDisabled bool
 	// KeepsNoRates is true with rates_mode = none. The broker then counts a queue's messages, but not their arrivals.
 	KeepsNoRates bool
+	// KeepsAnHour is true if the broker is known to keep the samples of a queue's counters for at least an hour.
+	KeepsAnHour bool
 	// Queues and Exchanges count the objects that the user could see in all vhosts at the first Ping.
 	Queues, Exchanges int
 
@@ -46,6 +49,12 @@ type wireOverview struct {
 		Queues    int `json:"queues"`
 		Exchanges int `json:"exchanges"`
 	} `json:"object_totals"`
+
+	// Retention lists the periods, in seconds, for which the broker keeps samples. An unusual period shows as 0.
+	Retention struct {
+		Basic []int `json:"basic"`
+	} `json:"sample_retention_policies"`
+
 	Listeners     []listener `json:"listeners"`
 	ExchangeTypes []struct {
 		Name    string `json:"name"`
@@ -91,6 +100,7 @@ func (c *Client) Ping(ctx context.Context) (Broker, error) {
 		Queues:             overview.ObjectTotals.Queues, Exchanges: overview.ObjectTotals.Exchanges,
 		listeners: overview.Listeners,
 	}
+	b.KeepsAnHour = slices.ContainsFunc(overview.Retention.Basic, func(seconds int) bool { return seconds >= 3600 })
 	for _, t := range overview.ExchangeTypes {
 		if t.Enabled {
 			b.ExchangeTypes = append(b.ExchangeTypes, t.Name)

@@ -21,6 +21,7 @@ type counters struct {
 		ToExchange   rate `json:"publish_in_details"`
 		FromExchange rate `json:"publish_out_details"`
 		ToQueue      rate `json:"publish_details"`
+		Delivered    rate `json:"deliver_get_details"`
 		Acked        rate `json:"ack_details"`
 		AutoAcked    rate `json:"deliver_no_ack_details"`
 	} `json:"message_stats"`
@@ -46,12 +47,42 @@ type Published struct {
 // PublishedByName counts the messages that were published to a vhost's default exchange. RabbitMQ does not say to which
 // queues.
 func (c *Client) PublishedByName(ctx context.Context, vhost string) (Published, error) {
-	return c.published(ctx, "exchanges", vhost, "amq.default")
+	// RabbitMQ keeps an exchange's incoming messages for only ten minutes, and its outgoing ones for the hour.
+	return c.highestCount(ctx, "exchanges", vhost, "amq.default", func(n counters) []Series {
+		return []Series{n.Stats.ToExchange.Samples, n.Stats.FromExchange.Samples}
+	})
 }
 
 // PublishedTo counts the messages that clients have published to a queue, by any route.
 func (c *Client) PublishedTo(ctx context.Context, vhost, queue string) (Published, error) {
-	return c.published(ctx, "queues", vhost, queue)
+	return c.highestCount(ctx, "queues", vhost, queue, func(n counters) []Series {
+		return []Series{n.Stats.ToQueue.Samples}
+	})
+}
+
+// MayHaveHadArrivals reports whether a message may have reached a queue in the hour that [Client.PublishedByName]
+// covers. A restart resets both counts, so the queue's count misses no message that the vhost's count has.
+func (c *Client) MayHaveHadArrivals(ctx context.Context, vhost, queue string) (bool, error) {
+	// Deliveries show the messages whose publishes RabbitMQ has not counted.
+	counted, err := c.highestCount(ctx, "queues", vhost, queue, func(n counters) []Series {
+		return []Series{n.Stats.ToQueue.Samples, n.Stats.Delivered.Samples}
+	})
+	if err != nil || counted.Lately > 0 {
+		return true, err
+	}
+
+	// The counted messages are older than the first sample.
+	if counted.Total > 0 {
+		broker, err := c.Ping(ctx)
+		return !broker.KeepsAnHour, err
+	}
+
+	// The counters lag or were reset if the queue has a message, so its age is unknown.
+	depths, err := c.ExactDepths(ctx, vhost, []string{queue})
+	if err != nil {
+		return true, err
+	}
+	return depths[0].Total > 0 || !depths[0].Known, nil
 }
 
 // KeepsNoRates is [Broker.KeepsNoRates]. The counts of this file are then 0, and say nothing.
@@ -83,7 +114,10 @@ func (c *Client) returnsMessages(ctx context.Context, vhost, exchange string) (b
 	return false, err
 }
 
-func (c *Client) published(ctx context.Context, kind, vhost, name string) (p Published, err error) {
+// highestCount returns the highest of an object's selected counters.
+func (c *Client) highestCount(
+	ctx context.Context, kind, vhost, name string, selected func(counters) []Series,
+) (p Published, err error) {
 	// The hour's samples lack the current minute, so both periods are needed.
 	for _, period := range []url.Values{tenMinutes(), oneHour()} {
 		response, err := c.readCounters(ctx, period, kind, vhost, name)
@@ -91,10 +125,7 @@ func (c *Client) published(ctx context.Context, kind, vhost, name string) (p Pub
 			return Published{}, err
 		}
 
-		// RabbitMQ keeps an exchange's incoming messages for only ten minutes, and its outgoing ones for the hour.
-		for _, samples := range []Series{
-			response.Stats.ToExchange.Samples, response.Stats.FromExchange.Samples, response.Stats.ToQueue.Samples,
-		} {
+		for _, samples := range selected(response) {
 			p.Lately = max(p.Lately, samples.Increase())
 			if len(samples) > 0 {
 				p.Total = max(p.Total, samples[0].Value)

@@ -30,13 +30,14 @@ type UsedNameError struct {
 func (e *UsedNameError) Error() string {
 	return fmt.Sprintf("a message that is sent to queue %q by name would be lost while the queue is recreated. Clients "+
 		"have published %d %s by queue name in vhost %q in the last hour, and RabbitMQ does not say to which queues. "+
-		"A replay or an import counts too. If no client publishes to this queue by name, set acknowledge_warnings = [%q]. "+
+		"This queue may have had messages in that hour. A replay or an import counts too. "+
+		"If no client publishes to this queue by name, set acknowledge_warnings = [%q]. "+
 		"Otherwise let those clients publish through an exchange first",
 		e.Queue, e.Count, plural.Of(e.Count, "message", "messages"), e.VHost, WarningUnusedQueueName)
 }
 
-// NeedsUnusedNames reports whether the change may recreate its work queues only if no client publishes by name. That
-// does not hold up a repair of drift.
+// NeedsUnusedNames reports whether the change may recreate its work queues only if no client may publish to them by
+// name. That does not hold up a repair of drift.
 func (c Change) NeedsUnusedNames() bool {
 	for _, q := range c.After.Queues {
 		isEdited := func(d topology.Difference) bool { return c.isEdited(q, d.Key) }

@@ -120,7 +120,8 @@ func (g *QueueGatherer) stepFacts(ctx context.Context, s rmqplan.Step) (f rmqpla
 	}
 
 	f.WrongRoute = migration.WrongRoute(ctx, o)
-	if s.GuardsByName() && s.Kind == rmqplan.Update && !rmqplan.IsUnusedName(s.From, c.Acknowledged) {
+	isRepair := s.Kind == rmqplan.Update && !s.Options.NeedsUnusedName
+	if isRepair && s.GuardsByName() && !rmqplan.IsUnusedName(s.From, c.Acknowledged) {
 		published, _ := g.Admin.PublishedByName(ctx, c.VHost) // apply watches the queue for such messages anyway
 		f.PublishedByName = published.Lately
 	}
