@@ -82,7 +82,8 @@ func TestImportConfig(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := setup(t)
 			b.provision(b.spec(test.change))
-			r := b.run("import-config", "--vhost", b.vhost).exits(0).says(test.says...).says("1 topic in vhost").lacks("#")
+			r := b.run("import-config", "--vhost", b.vhost).exits(0).says(test.says...).says("1 topic in vhost").
+				lacks("redeliver: ")
 			out := b.plan(r.out)
 			if want := fmt.Sprintf("Plan: %d to import, 0 to add, 0 to change, 0 to destroy", test.imports); !strings.Contains(out, want) {
 				t.Errorf("%q is not in:\n%s\n%s", want, out, r.out)
@@ -104,7 +105,8 @@ func TestImportConfigOfAVHost(t *testing.T) {
 	b.provision(b.spec(named("mails", topology.Shove)))
 	b.provision(b.spec(named("bills", topology.AceMQ)))
 	b.provision(b.spec(named("1.odd name", topology.Redeliver)))
-	r := b.run("import-config", "--vhost", b.vhost).exits(0).says("4 topics in vhost", "topic_1_odd_name").lacks("#")
+	r := b.run("import-config", "--vhost", b.vhost).exits(0).says("4 topics in vhost", "topic_1_odd_name").
+		lacks("redeliver: ")
 	if out := b.plan(r.out); !strings.Contains(out, "Plan: 15 to import, 0 to add, 0 to change, 0 to destroy") {
 		t.Errorf("%s\n%s", out, r.out)
 	}
@@ -125,7 +127,7 @@ func TestImportConfigOfPolicies(t *testing.T) {
 		b.request("PUT", "policies", url.PathEscape(p.Name), map[string]any{"pattern": p.Pattern, "apply-to": p.ApplyTo, "priority": p.Priority, "definition": p.Definition})
 	}
 	b.declare(objects)
-	r := b.run("import-config", "--vhost", b.vhost).exits(0).lacks("#")
+	r := b.run("import-config", "--vhost", b.vhost).exits(0).lacks("redeliver: ")
 	if out := b.plan(r.out); !strings.Contains(out, "Plan: 3 to import, 0 to add, 0 to change, 0 to destroy") || !strings.Contains(out, `settings_via       = "policy"`) {
 		t.Errorf("%s\n%s", out, r.out)
 	}

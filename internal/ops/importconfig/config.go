@@ -160,6 +160,11 @@ func SetNumber(body *hclwrite.Body, attribute string, n int64) {
 	}
 }
 
+// Comment appends a line of comment to a block.
+func Comment(body *hclwrite.Body, text string) {
+	body.AppendUnstructuredTokens(hclwrite.Tokens{{Type: hclsyntax.TokenComment, Bytes: []byte("# " + text + "\n")}})
+}
+
 // SetDuration sets an attribute unless its value is 0.
 func SetDuration(body *hclwrite.Body, attribute string, d time.Duration) {
 	if d != 0 {

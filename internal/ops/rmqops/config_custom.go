@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/importconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -62,17 +63,20 @@ func (w *configWriter) writeCustomQueues(names []string) {
 		if q.Type == rmqtopology.Quorum {
 			body.SetAttributeValue("queue_type", importconfig.Text(string(q.Type)))
 		}
+		var acknowledged []string
 		switch q.Role {
 		case topology.RoleWork:
+			t := w.custom.Topic(name)
 			w.Topics = append(w.Topics, name)
-			w.writeCustomTopic(body, w.custom.Topic(name))
+			w.writeCustomTopic(body, t)
+			acknowledged = rmqplan.ImportedWarnings(t.Spec)
 		case topology.RoleHold:
 			body.SetAttributeValue("delays", importconfig.Durations([]time.Duration{q.Delay}))
 		}
 		if len(q.Ignore) > 0 {
 			body.SetAttributeValue("ignore_arguments", cty.TupleVal([]cty.Value{importconfig.Text(q.Ignore[0])}))
 		}
-		w.writeAcknowledged(body, q)
+		w.writeAcknowledged(body, acknowledged, q.Hazards)
 		w.writeArguments(body, "extra_arguments", q.Arguments)
 		writeLimits(body, q.Role, q.Limits)
 		w.writeBindings(body, q.Bindings)
@@ -87,17 +91,18 @@ func (w *configWriter) writeCustomQueues(names []string) {
 	}
 }
 
-// writeAcknowledged accepts the hazards that a queue already has, each with its value and a note.
-func (w *configWriter) writeAcknowledged(body *hclwrite.Body, q adopt.Queue) {
-	var ids []cty.Value
-	for _, h := range q.Hazards {
-		ids = append(ids, importconfig.Text(h.ID()))
-		w.Notes = append(w.Notes, h.Problem()+" The configuration accepts this in acknowledge_warnings")
+// writeAcknowledged accepts warnings about the guessed retries, and the hazards that a queue already has. Each hazard
+// gets its value and a note.
+func (w *configWriter) writeAcknowledged(body *hclwrite.Body, ids []string, hazards []topology.Finding) {
+	if slices.Contains(ids, rmqplan.WarningClassicInPlace) {
+		importconfig.Comment(body, "A classic queue counts no deliveries, so a consumer's restart resets the retries.")
 	}
 
-	if len(ids) > 0 {
-		body.SetAttributeValue("acknowledge_warnings", cty.TupleVal(ids))
+	for _, h := range hazards {
+		ids = append(ids, h.ID())
+		w.Notes = append(w.Notes, h.Problem()+" The configuration accepts this in acknowledge_warnings")
 	}
+	importconfig.SetTexts(body, "acknowledge_warnings", ids)
 }
 
 func (w *configWriter) writeCustomTopic(body *hclwrite.Body, t adopt.Topic) {
@@ -126,19 +131,14 @@ func (w *configWriter) writeCustomTopic(body *hclwrite.Body, t adopt.Topic) {
 		body.SetAttributeRaw("parked_queue", w.failureQueueRef(t.ParkedQueue))
 		body.SetAttributeValue("park", importconfig.Text(string(t.Park)))
 	}
-	retry := map[string]cty.Value{"max_retries": cty.NumberIntVal(int64(t.Retry.MaxRetries))}
-	if len(t.Retry.Delays) > 0 {
-		retry["delays"] = importconfig.Durations(t.Retry.Delays)
-	}
 	if len(t.Holds) > 0 {
 		var holds []hclwrite.Tokens
 		for _, ref := range t.Holds {
 			holds = append(holds, w.holdRef(ref))
 		}
 		body.SetAttributeRaw("hold_queues", multilineList(holds))
-		retry["strategy"] = importconfig.Text(string(t.Retry.Strategy))
 	}
-	body.SetAttributeValue("retry", cty.ObjectVal(retry))
+	writeGuessedRetry(body, t.Spec)
 }
 
 // failureQueueRef returns the expression for a dead-letter or parked queue's name. If that queue is a topic's work

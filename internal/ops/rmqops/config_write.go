@@ -4,6 +4,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/importconfig"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -137,16 +138,26 @@ func (w *configWriter) writeWorkQueue(t rmqdiscover.Topic, label string) {
 			"strategy": importconfig.Text(string(r.Strategy)), "delay_min": importconfig.Text(topology.FormatDuration(r.DelayMin)), "delay_max": importconfig.Text(topology.FormatDuration(r.DelayMax)),
 		}))
 	case !t.DefaultRetry:
-		retry := map[string]cty.Value{"max_retries": cty.NumberIntVal(int64(r.MaxRetries))}
-		if r.Strategy != "" {
-			retry["strategy"] = importconfig.Text(string(r.Strategy))
-		}
-		body.SetAttributeValue("retry", cty.ObjectVal(retry))
+		writeGuessedRetry(body, s)
 	}
+	w.writeAcknowledged(body, rmqplan.ImportedWarnings(s), nil)
 	w.writeBindings(body, s.Bindings)
 	if objects, err := s.BuildWorkQueue(); err == nil {
 		w.writeExtraSettings(body, t, objects.Queues)
 	}
+}
+
+func writeGuessedRetry(body *hclwrite.Body, s rmqtopology.Spec) {
+	retry := map[string]cty.Value{"max_retries": cty.NumberIntVal(int64(s.Retry.MaxRetries))}
+	if s.Retry.Strategy != "" {
+		retry["strategy"] = importconfig.Text(string(s.Retry.Strategy))
+	}
+	if len(s.Retry.Delays) > 0 {
+		retry["delays"] = importconfig.Durations(s.Retry.Delays)
+	}
+
+	importconfig.Comment(body, "A guess: the broker does not know how your consumers retry.")
+	body.SetAttributeValue("retry", cty.ObjectVal(retry))
 }
 
 // writeExtraSettings writes the arguments and policy settings that the queues have in addition to their convention's.

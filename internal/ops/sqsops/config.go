@@ -148,6 +148,7 @@ func (w *configWriter) writeTopic(body *hclwrite.Body, s sqstopology.Spec) {
 	if len(s.Retry.Delays) > 0 {
 		retry["delays"] = importconfig.Durations(s.Retry.Delays)
 	}
+	importconfig.Comment(body, "A guess from the queue's settings: SQS does not know how your consumers retry.")
 	body.SetAttributeValue("retry", cty.ObjectVal(retry))
 	writeSettings(body, s.QueueSettings)
 }

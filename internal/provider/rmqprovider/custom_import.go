@@ -66,10 +66,7 @@ func (m *topicModel) importCustom(ctx context.Context, rt *Runtime) error {
 	m.QueueType, m.AllowMessageLoss = types.StringValue(string(t.QueueType)), types.BoolValue(t.AllowMessageLoss)
 	m.DeadLetterQueue, m.ParkedQueue = tfutil.OptionalText(t.DeadLetterQueue), tfutil.OptionalText(t.ParkedQueue)
 	m.DeadLetterVia, m.Park = tfutil.OptionalText(string(t.DeadLetterVia)), tfutil.OptionalText(string(t.Park))
-	m.Retry = retryObject(t.Retry.Strategy, t.Retry.MaxRetries)
-	if len(t.Retry.Delays) > 0 {
-		m.Retry = tfutil.WithField(ctx, m.Retry, "delays", tfutil.DurationList(t.Retry.Delays...))
-	}
+	m.setGuessedRetry(ctx, t.Spec)
 	if len(t.Holds) > 0 {
 		m.HoldQueues = topicHoldList(t.Holds)
 	}

@@ -107,7 +107,7 @@ func TestImportWritesAConfiguration(t *testing.T) {
 		"queuey, whose hold queues are its applications' own": {
 			params: "convention=queuey", imports: "dead_letter_queue=orders topic=orders",
 			objects: declared{queues: map[string]amqp091.Table{"orders": {"x-max-priority": int32(10)}, "orders.dead": nil}},
-			says:    []string{"max_retries", "0"},
+			says:    []string{"in_place_on_classic", `["5s", "30s", "2m"]`},
 		},
 		"by hand": {
 			imports: all + " parked_queue=orders",

@@ -13,6 +13,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/rmqprovider/rmqchange"
 	"github.com/redeliver/terraform-provider-redeliver/internal/provider/tfutil"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -92,7 +93,13 @@ func (r *topicResource) importAttributes(
 	}
 	liveQueues := slices.DeleteFunc(objects.Queues, func(q rmqtopology.Queue) bool { return liveArgs[q.Name] == nil })
 	state.importExtraArguments(liveQueues, liveArgs, mergedSettings)
-	state.inferRetry(ctx)
+
+	policies, err := admin.Policies(ctx, vhost)
+	if err != nil {
+		return err
+	}
+	workQueue := rmqtopology.Queue{Name: firstQueue, Type: live.Type, Arguments: live.Arguments}
+	state.inferRetry(ctx, workQueue.EffectiveSettings(policies, ""))
 	return nil
 }
 
@@ -114,8 +121,8 @@ func (r *topicResource) ImportState(ctx context.Context, req resource.ImportStat
 }
 
 // inferRetry gives an imported topic a retry policy. The generated configuration is then valid, and shows the settings
-// to review.
-func (m *topicModel) inferRetry(ctx context.Context) {
+// to review. live has the work queue's settings, with those of policies.
+func (m *topicModel) inferRetry(ctx context.Context, live topology.Arguments) {
 	if m.DeadLetterQueue.IsNull() {
 		m.AllowMessageLoss = types.BoolValue(true) // the live topic already loses its failed messages
 	}
@@ -124,8 +131,21 @@ func (m *topicModel) inferRetry(ctx context.Context) {
 	}
 	var diags diag.Diagnostics
 	spec, _ := m.spec(ctx, &diags)
-	if policy, isDefault, ok := spec.GuessRetry(); ok && !isDefault && !diags.HasError() {
-		m.Retry = retryObject(policy.Strategy, policy.MaxRetries)
+	if policy, isDefault := spec.GuessRetry(live); !isDefault && !diags.HasError() {
+		spec.Retry = policy
+		m.setGuessedRetry(ctx, spec)
+	}
+}
+
+// setGuessedRetry gives an imported topic the spec's retry policy.
+func (m *topicModel) setGuessedRetry(ctx context.Context, spec rmqtopology.Spec) {
+	m.Retry = retryObject(spec.Retry.Strategy, spec.Retry.MaxRetries)
+	if len(spec.Retry.Delays) > 0 {
+		m.Retry = tfutil.WithField(ctx, m.Retry, "delays", tfutil.DurationList(spec.Retry.Delays...))
+	}
+
+	if warnings := rmqplan.ImportedWarnings(spec); len(warnings) > 0 {
+		m.AcknowledgeWarnings = tfutil.StringSet(append(warnings, m.acknowledged(ctx)...))
 	}
 }
 

@@ -60,21 +60,65 @@ func (s Spec) WithLiveArguments(live topology.Arguments) Spec {
 }
 
 // GuessRetry returns the first retry policy that fits the topic's queues, because the broker does not know how often
-// consumers retry. The result isDefault is true if the policy needs no configuration. A topic without a ladder gets no
-// retries.
-func (s Spec) GuessRetry() (policy topology.RetryPolicy, isDefault, ok bool) {
+// consumers retry. live has the work queue's settings, with those of policies. The result isDefault is true if the
+// policy needs no configuration.
+func (s Spec) GuessRetry(live topology.Arguments) (policy topology.RetryPolicy, isDefault bool) {
 	tiers := len(s.HoldDelays)
+	if tiers == 0 {
+		return s.GuessInPlaceRetry(live), false
+	}
+
 	for i, policy := range []topology.RetryPolicy{
 		{MaxRetries: topology.DefaultMaxRetries},
 		{Strategy: topology.Republish, MaxRetries: topology.DefaultMaxRetries},
 		{MaxRetries: tiers}, // some conventions use one hold queue per attempt
 		{Strategy: topology.Republish, MaxRetries: tiers},
-		{},
 	} {
 		policy.Jitter = topology.DefaultJitter
 		if s.Retry = policy; s.Validate() == nil {
-			return policy, i == 0, true
+			return policy, i == 0
 		}
 	}
-	return policy, false, false
+	return s.GuessInPlaceRetry(live), false
+}
+
+// GuessInPlaceRetry returns the default retries, or as many of them as the work queue allows without a change. live has
+// the work queue's settings, with those of policies.
+func (s Spec) GuessInPlaceRetry(live topology.Arguments) topology.RetryPolicy {
+	mostRetries := topology.DefaultMaxRetries
+	limit, hasLimit := live[ArgDeliveryLimit].(int64)
+	if hasLimit && limit >= 0 && s.queueType() == Quorum && !s.Sequenced {
+		// Leave one delivery spare for a crash.
+		mostRetries = int(min(int64(mostRetries), limit-1))
+	}
+
+	// Only the trials below see the live timeout, which may be a policy's.
+	if timeout := live[ArgConsumerTimeout]; timeout != nil {
+		arguments := s.Extra[topology.RoleWork].Clone()
+		arguments[ArgConsumerTimeout] = timeout
+		s.Extra = map[topology.Role]topology.Arguments{topology.RoleWork: arguments}
+	}
+
+	s.Retry = topology.RetryPolicy{Jitter: topology.DefaultJitter}
+	noRetries := s.Retry
+	defaultDelays := topology.DefaultDelays()
+	for retries := mostRetries; retries > 0; retries-- {
+		s.Retry.MaxRetries = retries
+		for tiers := min(retries, len(defaultDelays)); tiers > 0; tiers-- {
+			if len(s.HoldDelays) == 0 {
+				s.Retry.Delays = defaultDelays[:tiers]
+			}
+			if s.Validate() == nil {
+				return s.Retry
+			}
+		}
+	}
+	return noRetries
+}
+
+// GuessesRetriesOnClassic reports whether an import has given in-place retries to a classic queue that has a
+// dead-letter queue. The import then acknowledges the warning about them, so that a sound queue plans without one.
+func (s Spec) GuessesRetriesOnClassic() bool {
+	retriesInPlace := len(s.HoldDelays) == 0 && s.Retry.MaxRetries > 0
+	return retriesInPlace && s.queueType() == Classic && s.DeadLetterQueue != ""
 }

@@ -26,6 +26,14 @@ const (
 	WarningForeignFailureQueue = "foreign_dead_end"
 )
 
+// ImportedWarnings returns the warnings that an import acknowledges for the retry policy that it has guessed.
+func ImportedWarnings(spec rmqtopology.Spec) []string {
+	if spec.GuessesRetriesOnClassic() {
+		return []string{WarningClassicInPlace}
+	}
+	return nil
+}
+
 // checkTopicSettings warns of settings that are risky or have no effect. The spec states its queue type and its park
 // mode.
 func checkTopicSettings(spec rmqtopology.Spec) (found Findings) {

@@ -158,7 +158,7 @@ type Topic struct {
 }
 
 // Topic describes a queue as a topic. The broker does not know how often consumers retry, so the retry policy is a
-// guess from the queue's hold queues and dead-letter queue.
+// guess from the queue's hold queues and limits.
 func (v *VHost) Topic(name string) Topic {
 	q, failures := v.Queue(topology.RoleWork, name), v.failures[name]
 	t := Topic{Spec: rmqtopology.Spec{
@@ -181,14 +181,8 @@ func (v *VHost) Topic(name string) Topic {
 	if withHolds, err := t.WithHoldQueues(holds); err == nil && len(holds) > 0 {
 		t.Spec, t.Holds = withHolds, holds
 		t.Retry.Strategy, t.Retry.MaxRetries = strategy, topology.DefaultMaxRetries
-	} else if t.AllowMessageLoss && v.settings[name][rmqtopology.ArgConsumerTimeout] == nil {
-		// Without a dead-letter queue, the first failure would discard a message. So add in-place retries if they are
-		// valid.
-		withRetries := t
-		withRetries.Retry.MaxRetries, withRetries.Retry.Delays = topology.DefaultMaxRetries, topology.DefaultDelays()
-		if withRetries.Validate() == nil {
-			return withRetries
-		}
+	} else {
+		t.Retry = t.GuessInPlaceRetry(v.settings[name])
 	}
 	return t
 }

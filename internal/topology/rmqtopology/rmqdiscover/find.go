@@ -9,6 +9,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
 // Index is a vhost, indexed for recognising topics.
@@ -23,6 +24,8 @@ type Index struct {
 	sortedQueues []rmqtopology.Queue
 	// byDeadLetterKey has the queues with a message TTL, by dead-letter routing key.
 	byDeadLetterKey map[string][]rmqtopology.Queue
+	// policies looks up the policies that match a queue.
+	policies *routes.Map
 }
 
 // destination is a queue or an exchange.
@@ -39,6 +42,7 @@ func destinationOf(b rmqtopology.Binding) destination {
 func NewIndex(s definitions.Snapshot) *Index {
 	v := &Index{Snapshot: s, queues: map[string]definitions.Queue{}, exchanges: map[string]definitions.Exchange{}, inbound: map[destination][]rmqtopology.Binding{}}
 	v.byDeadLetterKey = map[string][]rmqtopology.Queue{}
+	v.policies = routes.New(routes.VHost{Policies: s.Policies})
 	ownPolicies := rmqtopology.OwnPolicies(s.Policies)
 	for _, q := range s.Queues {
 		v.queues[q.Name] = q
@@ -395,11 +399,13 @@ func (v *Index) recogniseWork(t *Topic) {
 	s.Bindings = slices.DeleteFunc(userBindings, func(b rmqtopology.Binding) bool { return len(b.Arguments) > 0 })
 	s.ParkedQueue = t.ParkedQueue
 	t.Spec = s
-	t.recogniseRetry()
+
+	queue := v.queues[name]
+	t.recogniseRetry(v.policies.Settings(queue.Topology(), queue.Policy))
 }
 
-// recogniseRetry gives the topic its ladder and a retry policy.
-func (t *Topic) recogniseRetry() {
+// recogniseRetry gives the topic its ladder and a retry policy. live has the work queue's settings.
+func (t *Topic) recogniseRetry(live topology.Arguments) {
 	withHolds, err := t.Spec.WithHoldQueues(t.refs)
 	if err != nil {
 		t.Notes = append(t.Notes, "the topic does not use the ladder: "+err.Error())
@@ -411,5 +417,5 @@ func (t *Topic) recogniseRetry() {
 		t.Spec.Retry.MaxRetries = topology.DefaultMaxRetries
 		return
 	}
-	t.Spec.Retry, t.DefaultRetry, _ = t.Spec.GuessRetry()
+	t.Spec.Retry, t.DefaultRetry = t.Spec.GuessRetry(live)
 }
