@@ -2,7 +2,7 @@ locals {
   # A warning's name starts with its rule. The dead-letter and parked queues accept only the rules of access policies.
   access_names = toset([
     for name in coalesce(var.acknowledge_warnings, []) : name
-    if contains(["policy-denies", "managed-key-blocks-service"], split(":", name)[0])
+    if contains(["policy-denies", "managed-key-blocks-service", "policy-removes-sender"], split(":", name)[0])
   ])
 
   # An empty set in place of null would be a diff.

@@ -121,6 +121,7 @@ func (p *resourcePlan) planAttributes(ctx context.Context, name string, attribut
 	p.recordPlannedAttributes(ctx, attributes)
 	p.plan.Attributes = types.MapUnknown(types.StringType)
 	if attributes == nil {
+		p.checkFirstPolicy(ctx)
 		return
 	}
 	p.checkSenders(ctx, name, attributes)
@@ -130,6 +131,7 @@ func (p *resourcePlan) planAttributes(ctx context.Context, name string, attribut
 			Address: p.loc.address(name), Attributes: attributes, DeleteNonEmpty: p.plan.DeleteNonEmpty.ValueBool(),
 		})
 	}
+	p.checkFirstPolicy(ctx) // after checkWrite, which reads a queue that is adopted
 	if p.plan.AccessPolicy.IsUnknown() {
 		return
 	}

@@ -67,6 +67,45 @@ func (p *resourcePlan) planPolicy(ctx context.Context, req resource.ModifyPlanRe
 	}
 }
 
+// isFirstPolicy reports whether a write sets an access policy whose predecessor no plan has shown. state may be nil.
+func isFirstPolicy(state, plan *queueModel) bool {
+	return !plan.AccessPolicy.IsNull() && (state == nil || state.AccessPolicy.IsNull())
+}
+
+// refuseRemovedSenders refuses to replace the live policy of the planned queue, if a sender would lose its access.
+func (m *queueModel) refuseRemovedSenders(ctx context.Context, live sqstopology.Attributes) error {
+	removed := sqstopology.RemovedSenders(m.ARN.ValueString(), live[sqstopology.AttrPolicy], m.AccessPolicy.ValueString())
+	return sqstopology.RefuseRemovedSenders(removed, tfutil.StringsOf(ctx, m.AcknowledgeWarnings))
+}
+
+// checkFirstPolicy refuses a first policy that ends a sender's access. The apply checks it again, also if the plan did
+// not know the policy or read the queue.
+func (p *resourcePlan) checkFirstPolicy(ctx context.Context) {
+	if !isFirstPolicy(p.state, p.plan) || !tfutil.FullyKnown(p.plan.AcknowledgeWarnings) {
+		return
+	}
+
+	live := p.adopted
+	if p.state != nil && !p.isRename() {
+		live = p.rt.liveAttributesOf(p.state.ARN.ValueString())
+	}
+	err := p.plan.refuseRemovedSenders(ctx, live)
+	if err == nil {
+		return
+	}
+
+	_, queue, _ := sqstopology.ParseARN(p.plan.ARN.ValueString())
+	if p.plan.AccessPolicy.IsUnknown() {
+		p.resp.Diagnostics.AddAttributeWarning(path.Root("policy"),
+			fmt.Sprintf("Queue %q has an access policy already", queue),
+			"Apply refuses the new policy if it ends the access of a sender. The new policy is not known yet, and "+
+				"replaces the live one. Check that it has the live policy's statements: "+live[sqstopology.AttrPolicy])
+		return
+	}
+	p.resp.Diagnostics.AddAttributeError(path.Root("policy"),
+		fmt.Sprintf("Senders of queue %q would lose their access", queue), topology.Sentence(err))
+}
+
 // checkPolicyQuotas checks an access policy that SQS has not accepted yet.
 func (p *resourcePlan) checkPolicyQuotas() {
 	const summary = "The access policy exceeds a quota of SQS"

@@ -45,7 +45,11 @@ func TestSQSPolicyOfAnother(t *testing.T) {
 	tftest.Expect(t, other.Plan(), "No changes")
 	has("sns.amazonaws.com")
 
-	c.Configure(b.config(sqsOrders("policy = " + tftest.Quote(b.sendFrom("events.amazonaws.com")))))
+	events := "policy = " + tftest.Quote(b.sendFrom("events.amazonaws.com"))
+	other.Configure(b.config(sqsOrders(events)))
+	tftest.Expect(t, other.PlanFails(), endsAccess, "sns.amazonaws.com")
+
+	c.Configure(b.config(sqsOrders(events + "\n" + `acknowledge_warnings = ["policy-removes-sender"]`)))
 	tftest.Expect(t, c.Apply(), "0 added, 1 changed")
 	has("events.amazonaws.com")
 	c.Configure(b.config(sqsOrders("")))
@@ -53,6 +57,100 @@ func TestSQSPolicyOfAnother(t *testing.T) {
 	has("")
 	tftest.Expect(t, c.Plan(), "No changes")
 	c.Apply("-destroy")
+}
+
+const endsAccess = "would lose their access"
+
+// fromSNSTopics is an access policy that lets SNS topics send to any queue.
+func fromSNSTopics(names ...string) string {
+	var statements []string
+	for _, name := range names {
+		statements = append(statements, `{"Effect":"Allow","Principal":{"Service":"sns.amazonaws.com"},`+
+			`"Action":"sqs:SendMessage","Resource":"*","Condition":{"ArnEquals":{"aws:SourceArn":"`+snsARN+name+`"}}}`)
+	}
+	return `{"Version":"2012-10-17","Statement":[` + strings.Join(statements, ",") + `]}`
+}
+
+const snsARN = "arn:aws:sns:eu-west-1:000000000000:"
+
+func TestSQSFirstPolicyKeepsSenders(t *testing.T) {
+	b := setupSQS(t)
+	queues := []string{b.topic, b.name("-dlq"), b.name("-parked")}
+	expect := func(policy string) {
+		t.Helper()
+		for _, queue := range queues {
+			if got := b.live(queue)["Policy"]; got != policy {
+				t.Errorf("queue %s has the policy %s, want %s", queue, got, policy)
+			}
+		}
+	}
+	onAllQueues := func(lines string) string {
+		return b.config(strings.ReplaceAll(sqsOrders(""), `"orders" {`, `"orders" {`+"\n"+lines))
+	}
+
+	c := b.commandLine(onAllQueues(""))
+	c.Apply()
+	theirs := fromSNSTopics("billing")
+	for _, queue := range queues {
+		b.set(queue, map[string]string{"Policy": theirs})
+	}
+
+	ours := tftest.Quote(fromSNSTopics("shipping"))
+	c.Configure(onAllQueues("policy = " + ours))
+	refusal := c.PlanFails()
+	for _, queue := range queues[1:] { // Terraform does not plan the topic after these have failed
+		tftest.Expect(t, refusal, strconv.Quote(queue)+" "+endsAccess, snsARN+"billing", "acknowledge_warnings")
+	}
+
+	// Only the apply knows this policy.
+	c.Configure(onAllQueues("policy = terraform_data.policy.output") +
+		`resource "terraform_data" "policy" { input = ` + ours + " }\n")
+	out, err := c.Try("apply", "-auto-approve", "-no-color", "-input=false")
+	if err == nil {
+		t.Error("the apply has succeeded")
+	}
+	tftest.Expect(t, out, "Apply refuses", "no longer allow messages from", snsARN+"billing")
+	expect(theirs)
+
+	both := fromSNSTopics("shipping", "billing")
+	c.Configure(onAllQueues("policy = " + tftest.Quote(both)))
+	tftest.ExpectNot(t, c.Apply(), "Warning")
+	expect(both)
+
+	// From now on, the plan shows what an edit removes.
+	c.Configure(onAllQueues("policy = " + ours))
+	c.Apply()
+	expect(fromSNSTopics("shipping"))
+}
+
+func TestSQSFirstPolicyOfAWorkQueue(t *testing.T) {
+	b := setupSQS(t)
+	c := b.commandLine(b.config(sqsOrders("")))
+	c.Apply()
+	ours := "policy = " + tftest.Quote(fromSNSTopics("shipping"))
+
+	// The other stack attaches its policy between the plan and the apply.
+	c.Configure(b.config(sqsOrders(ours)))
+	c.Plan("-out=saved")
+	b.set(b.topic, map[string]string{"Policy": fromSNSTopics("billing")})
+	out, _ := c.Try("apply", "-no-color", "-input=false", "saved")
+	tftest.Expect(t, out, "Could not update the topic", snsARN+"billing")
+
+	adopting := b.commandLine(b.config(strings.ReplaceAll(sqsOrders(ours), `"orders" {`,
+		`"orders" {`+"\nadopt_existing = true")))
+	tftest.Expect(t, adopting.PlanFails(), endsAccess, snsARN+"billing")
+
+	// An acknowledgement covers only the sender that it names.
+	acknowledging := func(name string) string {
+		return b.config(sqsOrders(ours + "\n" + `acknowledge_warnings = ["policy-removes-sender:` + snsARN + name + `"]`))
+	}
+	c.Configure(acknowledging("other"))
+	tftest.Expect(t, c.PlanFails(), `"policy-removes-sender:`+snsARN+`billing"`)
+	c.Configure(acknowledging("billing"))
+	c.Apply()
+	if got := b.live(b.topic)["Policy"]; got != fromSNSTopics("shipping") {
+		t.Errorf("the policy is %s", got)
+	}
 }
 
 // TestSQSSharedDeadLetterQueue: several topics can have one dead-letter queue, and who may redrive there can be left to others.

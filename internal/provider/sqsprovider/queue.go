@@ -125,7 +125,7 @@ func (rt *runtime) ensureQueue(ctx context.Context, w queueWrite) (created bool,
 			return false, err
 		}
 		if w.state.queueName() == queue.Name {
-			return false, client.Update(ctx, queue)
+			return false, w.update(ctx)
 		}
 		if w.resourceType == topicTypeName && !queue.DeleteNonEmpty {
 			if err := client.CheckRetirement(ctx, w.loc.address(w.state.queueName())); err != nil {
@@ -147,9 +147,9 @@ func (rt *runtime) ensureQueue(ctx context.Context, w queueWrite) (created bool,
 		return false, err
 	case w.state.owns(ctx, queue.Name):
 		w.tagSuccessor(ctx)
-		return false, client.Update(ctx, queue)
+		return false, w.update(ctx)
 	case w.plan.AdoptExisting.ValueBool() && !rt.WasCreated(key):
-		if err = client.Update(ctx, queue); err == nil {
+		if err = w.update(ctx); err == nil {
 			// Also mark the queue as created, so that no second resource adopts it.
 			rt.NoteCreated(key)
 			rt.NoteAdopted(key)
@@ -167,6 +167,20 @@ func (rt *runtime) ensureQueue(ctx context.Context, w queueWrite) (created bool,
 			"Give one of them another name, or remove it."
 	}
 	return false, existsError(queue, live, cause, w.resourceType, w.plan.ID.ValueString())
+}
+
+// update gives the planned settings to a queue that exists.
+func (w queueWrite) update(ctx context.Context) error {
+	if isFirstPolicy(w.state, w.plan) {
+		live, err := w.loc.client.KnownAttributes(ctx, w.queue.Address)
+		if err != nil {
+			return err
+		}
+		if err := w.plan.refuseRemovedSenders(ctx, live.Attributes); err != nil {
+			return err
+		}
+	}
+	return w.loc.client.Update(ctx, w.queue)
 }
 
 // existsError refuses a queue that the resource does not manage, in a plan and in an apply.

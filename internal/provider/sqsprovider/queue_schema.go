@@ -94,7 +94,9 @@ func queueAttributes(
 			Optional: true, MarkdownDescription: "The queue's access policy in JSON, for senders such as SNS or S3; " +
 				"it is sent as written, and equivalent policies are not drift. " +
 				"Removing this attribute removes the policy from the queue. " +
-				"If it is not set, a policy attached by something else, such as `aws_sqs_queue_policy`, is left alone.",
+				"If it is not set, a policy attached by something else, such as `aws_sqs_queue_policy`, is left alone; " +
+				"setting it later is [refused](../guides/sqs.md#a-policy-that-another-stack-attached) " +
+				"if a sender would lose its access.",
 		},
 		"tags": schema.MapAttribute{
 			Optional: true, ElementType: types.StringType, MarkdownDescription: "The queue's tags. They override the provider's `sqs.default_tags`.",

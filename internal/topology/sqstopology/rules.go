@@ -20,8 +20,10 @@ func DeletionEffect(role topology.Role) string {
 	return "Its messages and waiting retries are lost. Until it exists again, SQS refuses every send and receive."
 }
 
-// AccessRules lists the rules of the hazards that any queue can have.
-func AccessRules() []string { return []string{HazardPolicyDenies, string(RuleManagedKey)} }
+// AccessRules lists the rules about the access policy, which any queue can have.
+func AccessRules() []string {
+	return []string{HazardPolicyDenies, string(RuleManagedKey), string(RuleRemovesSender)}
+}
 
 // HazardRules lists the rules of all hazards.
 func HazardRules() []string {

@@ -32,7 +32,9 @@ const (
 
 // WarningIDs lists the ids of all warnings, and the rules of all hazards.
 func WarningIDs() []string {
-	ids := []string{WarnFewReceives, WarnInFlight, WarnFIFORedrive, WarnShortLife, WarnShoveRedrive}
+	ids := []string{
+		WarnFewReceives, WarnInFlight, WarnFIFORedrive, WarnShortLife, WarnShoveRedrive, string(RuleRemovesSender),
+	}
 	return append(ids, HazardRules()...)
 }
 
