@@ -165,20 +165,27 @@ func TestWaitForReplicas(t *testing.T) {
 // SENTINEL FAILOVER promotes a replica while the old master still takes writes.
 func TestSentinelFailoverLosesNothingThatEveryReplicaHas(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct{ replicas, awaited int }{{1, 0}, {2, 0}, {1, 1}, {2, 1}, {2, 2}} {
-		t.Run(fmt.Sprintf("%d of %d", c.awaited, c.replicas), func(t *testing.T) {
+	for _, c := range []struct {
+		replicas, awaited int
+		hasRole           bool
+	}{{1, 0, false}, {2, 0, false}, {2, 0, true}, {1, 1, false}, {2, 1, false}, {2, 2, false}} {
+		t.Run(fmt.Sprintf("%d of %d, +role %t", c.awaited, c.replicas, c.hasRole), func(t *testing.T) {
 			t.Parallel()
 			o := newTopic(t, redistest.Options{}, orders())
 			o.allowWait()
+			if c.hasRole {
+				o.allowRole()
+			}
 			promoted := o.server.NewReplica(t, redistest.Options{})
 			for range c.replicas - 1 {
 				o.server.NewReplica(t, redistest.Options{Args: []string{"--replica-priority", "0"}})
 			}
 			sentinel, failover := o.server.NewSentinel(t, "")
+			if c.replicas > 1 {
+				awaitPriorityZero(t, sentinel)
+			}
 			sentinels := newProxy(t, "").Address() + "," + sentinel // the first one drops the handshake
-			url := fmt.Sprintf("redis+sentinel://%s:%s@%s/%s",
-				o.user(topology.AccessPublisher), o.server.Password(), sentinels, redistest.MasterName)
-			p := o.waitingPublisher(url, c.awaited, time.Minute)
+			p := o.waitingPublisher(o.sentinelURL(sentinels), c.awaited, time.Minute)
 			confirmed := map[string]bool{}
 			publish := func() {
 				id := strconv.Itoa(len(confirmed))

@@ -3,9 +3,12 @@ package redis_test
 import (
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	goredis "github.com/redis/go-redis/v9"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/conformance"
@@ -21,8 +24,7 @@ func (o *topic) sentinelPublisher(log *conformance.Log) (redeliver.Publisher, *r
 	cfg := o.config(topology.AccessPublisher)
 	replica := o.server.NewReplica(o.t, redistest.Options{})
 	sentinel, _ := o.server.NewSentinel(o.t, "")
-	cfg.URL = fmt.Sprintf("redis+sentinel://%s:%s@%s/%s",
-		o.user(topology.AccessPublisher), o.server.Password(), sentinel, redistest.MasterName)
+	cfg.URL = o.sentinelURL(sentinel)
 	cfg.Publisher.Logger = slog.New(slog.NewTextHandler(log, nil))
 
 	p, err := redis.OpenPublisher(o.t.Context(), cfg)
@@ -57,6 +59,63 @@ func TestPublishingOutlastsAReplica(t *testing.T) {
 	}
 }
 
+func TestPublisherDoesNotWaitForAReplicaThatIsNeverPromoted(t *testing.T) {
+	t.Parallel()
+	for _, promotable := range []int{0, 1} {
+		t.Run(fmt.Sprintf("beside %d", promotable), func(t *testing.T) {
+			t.Parallel()
+			o := newTopic(t, redistest.Options{}, orders())
+			o.allowWait()
+			if promotable > 0 {
+				o.allowRole()
+				o.server.NewReplica(t, redistest.Options{})
+			}
+			backup := o.server.NewReplica(t, redistest.Options{Args: []string{"--replica-priority", "0"}})
+			sentinel, _ := o.server.NewSentinel(t, "")
+			awaitPriorityZero(t, sentinel)
+
+			p := o.waitingPublisher(o.sentinelURL(sentinel), 0, time.Minute)
+			before := o.countWaits()
+			testkit.Must(t, backup.Freeze())
+			const count = 3
+			for range count {
+				testkit.Must(t, p.Publish(t.Context(), redeliver.Outgoing{}))
+			}
+
+			// After a timeout, the publisher would probe for the silent replica with a further WAIT.
+			if got, want := o.countWaits()-before, count*promotable; got != want {
+				t.Errorf("the publisher sent WAIT %d times, want %d", got, want)
+			}
+		})
+	}
+}
+
+func (o *topic) countWaits() (calls int) {
+	_, stats, _ := strings.Cut(o.admin.Info(o.t.Context(), "commandstats").Val(), "cmdstat_wait:calls=")
+	_, _ = fmt.Sscanf(stats, "%d", &calls) // 0 if there is none
+	return calls
+}
+
+func (o *topic) allowRole() { o.do("acl", "setuser", o.user(topology.AccessPublisher), "+role") }
+
+func (o *topic) sentinelURL(sentinels string) string {
+	return fmt.Sprintf("redis+sentinel://%s:%s@%s/%s",
+		o.user(topology.AccessPublisher), o.server.Password(), sentinels, redistest.MasterName)
+}
+
+// awaitPriorityZero waits until a sentinel knows that it must not promote one of the replicas.
+func awaitPriorityZero(t *testing.T, address string) {
+	t.Helper()
+	sentinel := goredis.NewSentinelClient(&goredis.Options{Addr: address})
+	defer sentinel.Close()
+
+	testkit.WaitFor(t, func() (bool, string) {
+		replicas, err := sentinel.Replicas(t.Context(), redistest.MasterName).Result()
+		hasZero := func(replica map[string]string) bool { return replica["slave-priority"] == "0" }
+		return slices.ContainsFunc(replicas, hasZero), fmt.Sprint(replicas, err)
+	})
+}
+
 func TestPublisherWaitsForAReplicaThatReturns(t *testing.T) {
 	t.Parallel()
 	o := newTopic(t, redistest.Options{}, orders())
@@ -68,18 +127,13 @@ func TestPublisherWaitsForAReplicaThatReturns(t *testing.T) {
 
 	// While the replica is excused, the publisher sends WAIT only once a second.
 	const count = 20
-	waits := func() (calls int) {
-		_, stats, _ := strings.Cut(o.admin.Info(t.Context(), "commandstats").Val(), "cmdstat_wait:calls=")
-		_, _ = fmt.Sscanf(stats, "%d", &calls) // 0 if there is none
-		return calls
-	}
 	returnedAt := time.Now()
 	testkit.WaitFor(t, func() (bool, string) {
-		before := waits()
+		before := o.countWaits()
 		for range count {
 			testkit.Must(t, p.Publish(t.Context(), redeliver.Outgoing{}))
 		}
-		return waits()-before >= count, "the publisher does not wait"
+		return o.countWaits()-before >= count, "the publisher does not wait"
 	})
 	if elapsed := time.Since(returnedAt); elapsed > 15*time.Second {
 		t.Errorf("the publisher waited again after %s", elapsed)

@@ -16,6 +16,7 @@ import (
 // A sentinel may promote any replica that answers its pings, while the old master still takes writes. So a write is
 // safe once all those replicas have it. If one does not answer, it has either failed or been promoted, and only the
 // sentinels know which. Waiting for the connected replicas is not enough, because a promoted one disconnects.
+// backups.go has the exception for replicas with priority 0.
 
 const (
 	// ReplicaTimeout is how long a write waits for the replicas. It is below the client's default read timeout.
@@ -44,6 +45,9 @@ type replication struct {
 	// refusedUntil is when WAIT is tried again. hasWarned is true once [Conn.TakeFailoverWarning] has returned a text.
 	refusedUntil time.Time
 	hasWarned    bool
+	// isRoleAllowed says whether the user may send ROLE. That is checked again at roleCheckAt.
+	isRoleAllowed bool
+	roleCheckAt   time.Time
 }
 
 // ExecDurably is [Exec] for writes that must survive a failover by sentinels. If they may not, it returns an error and
@@ -55,7 +59,7 @@ func (c *Conn) ExecDurably(ctx context.Context, pipe redis.Pipeliner) error {
 	}
 
 	writes := pipe.Cmds()
-	err := c.failover.execAndWait(ctx, pipe)
+	err := c.failover.execAndWait(ctx, c, pipe)
 	for _, write := range writes {
 		if write.Err() == nil {
 			write.SetErr(err)
@@ -64,7 +68,7 @@ func (c *Conn) ExecDurably(ctx context.Context, pipe redis.Pipeliner) error {
 	return err
 }
 
-func (f *failover) execAndWait(ctx context.Context, pipe redis.Pipeliner) error {
+func (f *failover) execAndWait(ctx context.Context, c *Conn, pipe redis.Pipeliner) error {
 	before := f.latest.Load()
 	awaited, probes := f.replication.plan(before, time.Now())
 	if awaited == 0 && !probes {
@@ -72,8 +76,18 @@ func (f *failover) execAndWait(ctx context.Context, pipe redis.Pipeliner) error 
 		return nil
 	}
 
+	var backups *backupWait
+	count := awaited
+	if awaited == before.replicas && before.promotable != nil && f.replication.mayAskRole(ctx, c) {
+		backups = &backupWait{poll: before, written: pipe.Do(ctx, "role")}
+		count = min(count, len(before.promotable))
+	}
+
 	// WAIT covers the writes of its own connection.
-	wait := pipe.Do(ctx, "wait", awaited, ReplicaTimeout.Milliseconds())
+	wait := pipe.Do(ctx, "wait", count, ReplicaTimeout.Milliseconds())
+	if backups != nil {
+		backups.replicated = pipe.Do(ctx, "role")
+	}
 	var probe *redis.Cmd
 	if probes {
 		probe = pipe.Do(ctx, "wait", before.replicas, probeTimeout.Milliseconds())
@@ -81,6 +95,13 @@ func (f *failover) execAndWait(ctx context.Context, pipe redis.Pipeliner) error 
 	Exec(ctx, pipe)
 
 	answered, err := wait.Int()
+	if backups != nil && err == nil && answered >= count {
+		var isSafe bool
+		if answered, isSafe = f.awaitPromotable(ctx, c, backups); isSafe {
+			return nil
+		}
+	}
+
 	switch {
 	case isWaitRefused(err):
 		f.replication.noteRefusal()

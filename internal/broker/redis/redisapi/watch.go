@@ -1,6 +1,8 @@
 package redisapi
 
 import (
+	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -23,6 +25,10 @@ type watch struct {
 	peerPings     []time.Time
 	// replicas counts those that answer the sentinel.
 	replicas int
+	// promotable has the addresses of those that the sentinel may promote. hasBackup is true if another one has
+	// priority 0.
+	promotable []string
+	hasBackup  bool
 }
 
 // newWatch reads the answers to SENTINEL MASTER, SENTINELS and REPLICAS. replicas is nil if that was refused.
@@ -45,8 +51,15 @@ func newWatch(askedAt time.Time, master map[string]string, peers, replicas []map
 		w.replicas, _ = strconv.Atoi(master["num-slaves"])
 	}
 	for _, replica := range replicas {
-		if askedAt.Sub(lastPing(replica)) < replicaSilence {
-			w.replicas++
+		if askedAt.Sub(lastPing(replica)) >= replicaSilence {
+			continue
+		}
+
+		w.replicas++
+		if replica["slave-priority"] == "0" {
+			w.hasBackup = true
+		} else {
+			w.promotable = append(w.promotable, net.JoinHostPort(replica["ip"], replica["port"]))
 		}
 	}
 	return w
@@ -68,8 +81,11 @@ func (w watch) hearsHalf(since time.Time) bool {
 type poll struct {
 	master   string
 	opinions []opinion
-	// replicas is the most replicas that a sentinel may promote.
+	// replicas is the most replicas that answer a sentinel, or 0 if no sentinel may promote any of them.
 	replicas int
+	// promotable has the addresses of the replicas that a sentinel may promote. It is nil unless a further replica has
+	// priority 0.
+	promotable []string
 	// isKnown is true if a sentinel has shown its watch. isCalm is true if nothing points to a failover.
 	isKnown, isCalm bool
 }
@@ -81,16 +97,29 @@ func newPoll(previous *poll, master string, opinions []opinion, askedAt time.Tim
 	p := &poll{master: master, opinions: opinions}
 	p.isCalm = p.vouchesFor(master, since)
 
-	hasWitness := false
+	var hasWitness, hasBackup bool
 	for _, o := range opinions {
 		p.isKnown = p.isKnown || o.isKnown
-		if o.isKnown && o.hearsHalf(since) {
-			hasWitness = true
-			p.replicas = max(p.replicas, o.replicas)
+		if !o.isKnown || !o.hearsHalf(since) {
+			continue
 		}
+
+		hasWitness = true
+		hasBackup = hasBackup || o.hasBackup
+		p.replicas = max(p.replicas, o.replicas)
+		p.promotable = append(p.promotable, o.promotable...)
 	}
-	if !hasWitness && previous != nil {
+	slices.Sort(p.promotable)
+	p.promotable = slices.Compact(p.promotable)
+
+	switch {
+	case !hasWitness && previous != nil:
 		p.replicas = previous.replicas
+		p.promotable = previous.promotable
+	case !hasBackup:
+		p.promotable = nil
+	case len(p.promotable) == 0:
+		p.replicas = 0
 	}
 	return p
 }
