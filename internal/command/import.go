@@ -31,9 +31,9 @@ RabbitMQ vhost, a definitions file or another broker, and changes nothing. The p
 configuration imports everything and changes nothing either.
 
 Queues that match a convention exactly keep it. All others get convention = "custom", and their
-routes decide which are work, hold and dead-letter queues. Each queue is either in the configuration
-or listed with the reason, in a comment at the end and on stderr. RabbitMQ policies become resources
-too, except operator policies.
+routes decide which are work, hold and dead-letter queues. RabbitMQ policies become resources too,
+except operator policies. Each queue, exchange, binding, policy, stream, consumer and group is
+either in the configuration or listed with the reason, in a comment at the end and on stderr.
 
 Review the retry policies: a broker does not know how often consumers retry. On Amazon SQS, remove
 the tags that the provider's default_tags set. The plan asks you to choose between a dead-letter

@@ -53,6 +53,37 @@ func TestImportConfigOfAFile(t *testing.T) {
 	b.run("import-config", "--definitions", "missing.json").exits(2).says("missing.json")
 }
 
+func TestImportConfigListsWhatItLeavesOut(t *testing.T) {
+	b := offline(t)
+	const definitions = `{
+		"queues": [
+			{"name": "jobs", "arguments": {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "jobs-dlq"}},
+			{"name": "jobs-dlq"}, {"name": "mail"}, {"name": "reply", "auto_delete": true}],
+		"exchanges": [{"name": "shop"}, {"name": "post"}, {"name": "idle"}],
+		"bindings": [
+			{"source": "shop", "destination": "jobs", "routing_key": "job"},
+			{"source": "shop", "destination": "jobs-dlq", "routing_key": "dead"},
+			{"source": "post", "destination": "mail", "routing_key": "letter"},
+			{"source": "post", "destination": "reply", "routing_key": "answer"},
+			{"source": "post", "destination": "amq.fanout", "routing_key": "copy"}],
+		"policies": [
+			{"name": "other", "pattern": "^other$", "definition": {"max-length": 1}},
+			{"name": "OWN", "pattern": "^gone$", "definition": {"max-length": 1}}]}`
+	orphan := rmqtopology.OwnPolicyName("gone")
+	b.write("shop.json", []byte(strings.Replace(definitions, "OWN", orphan, 1)))
+
+	all := b.run("import-config", "--definitions", "shop.json").exits(0)
+	all.says(`# exchange "idle" is skipped`, `# exchange "shop" is skipped`, `# policy "`+orphan+`" is skipped`,
+		`to queue "jobs-dlq" are skipped`, `"shop" with the key "dead"`,
+		`to queue "reply" are skipped`, `to exchange "amq.fanout" are skipped`,
+		"# Not read: the vhost's own settings, users, permissions")
+	all.lacks(`exchange "post" is skipped`, `"amq.fanout" is skipped`, `policy "other" is skipped`,
+		`the key "job"`, `the key "letter"`)
+
+	b.run("import-config", "--definitions", "shop.json", "--convention", "shove").exits(0).
+		says(`# exchange "post" is skipped`, `# policy "other" is skipped`, `to queue "mail" are skipped`)
+}
+
 // TestImportConfigOfAnEstate: the plan changes nothing, every manifest verifies, and verify notices a cut route.
 func TestImportConfigOfAnEstate(t *testing.T) {
 	testtier.Full(t) // it repeats TestImportConfig at scale

@@ -51,7 +51,7 @@ func TestImportConfigKafka(t *testing.T) {
 	}
 	for topic, groups := range map[string]string{
 		"jobs": "jobs-consumer jobs-fifo", "mail": "sender", "mail-retry-1000": "sender-retry-1000", "sms": "a b",
-		"state": "app", "lossy": "app", "logs": "archive",
+		"state": "app", "lossy": "app", "logs": "archive", "jobs-dlq": "alerts",
 	} {
 		var offsets kadm.Offsets
 		offsets.AddOffset(prefix+topic, 0, 0, -1)
@@ -71,6 +71,9 @@ func TestImportConfigKafka(t *testing.T) {
 	r := b.run("import-config", "--kafka", "--name-prefix", prefix).exits(0).says("8 topics in",
 		"it has no dead-letter queue", "no consumer group reads it", "cleanup.policy from compact to delete",
 		"stops MirrorMaker 2")
+	skipped := func(object string) string { return `"` + prefix + object + `" is skipped` }
+	r.says(skipped("jobs-dlq/"+prefix+"alerts"), skipped("logs"), skipped("state")).
+		lacks(skipped("orders"), skipped("mail-retry-1000/"+prefix+"sender-retry-1000"))
 	out := b.terraform("{}", r.out, "apply", "-auto-approve", "-no-color", "-input=false")
 	if !strings.Contains(out, "18 imported, 0 added") || !strings.Contains(out, "0 destroyed") {
 		t.Errorf("the apply does more than import:\n%s\n%s", out, r.out)

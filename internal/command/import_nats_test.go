@@ -35,8 +35,11 @@ func TestImportConfigNATS(t *testing.T) {
 		s.Topic, s.Retry = topic, topology.RetryPolicy{MaxRetries: 1, Delays: []time.Duration{time.Second}}
 		server.Provision(t, s)
 	}
+	must(js.CreateKeyValue(t.Context(), jetstream.KeyValueConfig{Bucket: "settings"}))(t)
 	for convention, want := range map[string]string{"redeliver": "9", "shove": "8"} {
-		r := b.run("import-config", "--nats", "--convention", convention).exits(0).says("4 topics in")
+		r := b.run("import-config", "--nats", "--convention", convention).exits(0).says("4 topics in").
+			says(`"EVENTS" is skipped`, "# Not read: key-value buckets").
+			lacks(`"orders" is skipped`, `"orders-dlq" is skipped`)
 		if out := b.planAt("{}", r.out); !strings.Contains(out, "Plan: "+want+" to import, 0 to add, 0 to change, 0 to destroy") {
 			t.Errorf("the plan is not clean:\n%s\n%s", out, r.out)
 		}
@@ -72,7 +75,8 @@ func TestImportConfigNATSHandMadeConsumers(t *testing.T) {
 	}
 	must(js.CreatePushConsumer(t.Context(), "EVENTS", jetstream.ConsumerConfig{Durable: "push", DeliverSubject: "out"}))(t)
 	r := b.run("import-config", "--nats").exits(0).
-		says("11 topics in", "push consumer", "retries need explicit acks", "not durable", "refuses max_deliver")
+		says("11 topics in", "push consumer", "retries need explicit acks", "not durable", "refuses max_deliver").
+		says(`"EVENTS" is skipped: its topics refer to it as an existing one`)
 	out := b.planAt("{}", r.out)
 	// Each topic gains a dead-letter queue, and no consumer changes.
 	if !strings.Contains(out, "Plan: 11 to import, 11 to add, 11 to change, 0 to destroy") ||

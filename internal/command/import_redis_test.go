@@ -18,7 +18,8 @@ func TestImportConfigRedis(t *testing.T) {
 	for stream, groups := range map[string]string{
 		"orders": "redeliver", "{orders}-dlq": "redeliver", "{orders}-parked": "redeliver", "{gone}-dlq": "redeliver",
 		"events": "archive billing", "{events}-billing-dlq": "redeliver", "logs": "archive", "jobs": "shove", "jobs-dlq": "redeliver",
-		"mail": "sender", "{mail}-dlq": "redeliver", "history": "redeliver", "shared": "redeliver search", "a${b}%é/&": "redeliver",
+		"mail": "sender", "{mail}-dlq": "redeliver",
+		"{shared}-parked": "redeliver alerts", "history": "redeliver", "shared": "redeliver search", "a${b}%é/&": "redeliver",
 		"bad name": "redeliver", "old-dlq": "shove",
 	} {
 		for group := range strings.FieldsSeq(groups) {
@@ -34,6 +35,9 @@ func TestImportConfigRedis(t *testing.T) {
 		must(conn.Do(t.Context(), command...).Result())(t)
 	}
 	r := b.run("import-config", "--redis").exits(0).says("10 topics in", `"bad name/redeliver" is skipped`, `"plain" is skipped`, `"old-dlq" is skipped`)
+	r.says(`"{shared}-parked/alerts" is skipped`, `"old-dlq/shove" is skipped`, `"bad name" is skipped`,
+		`"events" is skipped: its topics refer to it as an existing one`).
+		lacks(`"orders" is skipped`, `-dlq/redeliver" is skipped`)
 	var trimmed []string
 	for _, note := range regexp.MustCompile(`topic "(.*)": its consumers delete acked`).FindAllStringSubmatch(r.out, -1) {
 		trimmed = append(trimmed, note[1])
@@ -45,7 +49,7 @@ func TestImportConfigRedis(t *testing.T) {
 		t.Errorf("consumers would discard messages:\n%s", r.out)
 	}
 	// Six topics have no dead-letter queue yet.
-	if out := b.planAt("{}", r.out); !strings.Contains(out, "Plan: 16 to import, 6 to add, 6 to change, 0 to destroy") {
+	if out := b.planAt("{}", r.out); !strings.Contains(out, "Plan: 17 to import, 6 to add, 6 to change, 0 to destroy") {
 		t.Errorf("the plan does more than add dead-letter queues:\n%s\n%s", out, r.out)
 	}
 }

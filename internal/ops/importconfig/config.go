@@ -28,6 +28,8 @@ type File struct {
 	// Adopted are the queues in the configuration, and Skipped the queues that were read and left out.
 	Adopted []string
 	Skipped []SkippedQueue
+	// Unread names the kinds of objects that the broker may have, and that were not read. It may be "".
+	Unread string
 	// Location describes the location that was read, such as a vhost or region. Place is its machine-readable form.
 	Location string
 	Place    map[string]any
@@ -79,7 +81,13 @@ func NewFile() *File {
 }
 
 // String returns the formatted configuration.
-func (f *File) String() string { return string(hclwrite.Format(f.file.Bytes())) }
+func (f *File) String() string {
+	text := string(hclwrite.Format(f.file.Bytes()))
+	if text != "" && f.Unread != "" {
+		text += "\n# Not read: " + f.Unread + ".\n"
+	}
+	return text
+}
 
 // Note records something that a topic's configuration omits.
 func (f *File) Note(topic, format string, args ...any) {

@@ -18,12 +18,15 @@ type StreamWriter struct {
 	// labels maps each written dead-letter or parked queue to its resource name. skipReasons maps each omitted object to
 	// the reason.
 	labels, skipReasons map[string]string
+	// isStreamManaged has the streams that written topics read.
+	isStreamManaged map[string]bool
 }
 
 // NewStreamWriter starts the file of a broker. location sets [File.Location].
 func NewStreamWriter(broker, location string, unreadable []ops.UnreadableStream) *StreamWriter {
 	w := &StreamWriter{File: NewFile(), broker: broker, labels: map[string]string{}, skipReasons: map[string]string{}}
 	w.Location, w.Place = location, map[string]any{}
+	w.isStreamManaged = map[string]bool{}
 	for _, u := range unreadable {
 		w.Omit(u.Stream, u.Reason)
 	}
@@ -32,6 +35,22 @@ func NewStreamWriter(broker, location string, unreadable []ops.UnreadableStream)
 
 // Omit records why an object is left out.
 func (w *StreamWriter) Omit(object, reason string) { w.skipReasons[object] = reason }
+
+// UseStream records that a written topic reads a stream, and whether it manages that stream.
+func (w *StreamWriter) UseStream(stream string, isManaged bool) {
+	w.isStreamManaged[stream] = w.isStreamManaged[stream] || isManaged
+}
+
+// OmitIfUnmanaged lists a work stream that no written topic manages, unless it is listed already.
+func (w *StreamWriter) OmitIfUnmanaged(stream string) {
+	switch isManaged, isUsed := w.isStreamManaged[stream]; {
+	case isManaged, w.skipReasons[stream] != "":
+	case isUsed:
+		w.Omit(stream, "its topics refer to it as an existing one, so Terraform does not manage it")
+	default:
+		w.Omit(stream, "all of its topics are skipped")
+	}
+}
 
 // Finish completes and returns the file. It sorts the imported objects, and adds the omitted objects by name.
 func (w *StreamWriter) Finish() *File {

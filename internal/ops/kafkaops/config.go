@@ -45,6 +45,7 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 		}
 	}
 	for _, t := range discovery.Topics {
+		w.OmitIfUnmanaged(t.Topic)
 		for _, name := range t.KafkaTopics() {
 			w.omitIfUnhandled(name, "its topic is skipped")
 		}
@@ -52,6 +53,11 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 	for name := range discovery.Cluster.Topics {
 		w.omitIfUnhandled(name, "no consumer group reads it")
 	}
+
+	for _, object := range discovery.OtherReaders() {
+		w.Omit(object, "it belongs to no topic, because it reads another topic's queue or a newer group has replaced it")
+	}
+	w.Unread = "Kafka's own topics, groups without offsets or members, ACLs, users and quotas"
 	return w.Finish(), nil
 }
 
@@ -163,6 +169,7 @@ func (w *configWriter) writeTopic(object string, t kafkadiscover.Topic, s kafkat
 	if s.Existing {
 		existing = "true"
 	}
+	w.UseStream(t.Topic, !s.Existing)
 	body := w.Topic(object, s.Names, importID(s.Topic, s.Names, "existing", existing, "group_id", s.GroupID))
 	importconfig.SetText(body, "group_id", s.GroupID)
 	importconfig.SetBool(body, "existing", s.Existing)

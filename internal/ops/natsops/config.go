@@ -49,6 +49,13 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 			w.writeTopic(t)
 		}
 	}
+
+	for _, s := range account.Account {
+		if s.Role() == topology.RoleWork {
+			w.OmitIfUnmanaged(s.Name)
+		}
+	}
+	w.Unread = "key-value buckets, object stores, the streams of MQTT, accounts and users"
 	return w.Finish(), nil
 }
 
@@ -70,6 +77,8 @@ func (w *configWriter) writeFailureQueue(s natsdiscover.Stream) (topics []natsdi
 			// Skip the consumer that is named after the stream, because it is part of the omitted queue.
 			if c.Name != natstopology.ConsumerName(s.Name) {
 				topics = append(topics, natsdiscover.Topic{Name: s.Name + "-" + c.Name, Stream: s, Consumer: c})
+			} else {
+				w.Omit(s.Name+"/"+c.Name, "its stream is skipped")
 			}
 		}
 		return topics
@@ -128,6 +137,7 @@ func (w *configWriter) writeTopic(t natsdiscover.Topic) {
 			natstopology.LimitOf(t.Stream.Settings, natstopology.Replicas))
 	}
 	w.addTopicNotes(t, s)
+	w.UseStream(t.Stream.Name, s.ExistingStream == "")
 	existing := ""
 	if s.ExistingStream == t.Name {
 		existing = "true"

@@ -59,11 +59,26 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 		}
 		writeTopic(w, s)
 	}
+
+	for _, s := range db.Database {
+		if redisdiscover.RoleOf(s.Name) == topology.RoleWork {
+			w.OmitIfUnmanaged(s.Name)
+		}
+	}
+	w.Unread = "keys that are not streams, and ACL users"
 	return w.Finish(), nil
 }
 
 func writeFailureQueue(w *importconfig.StreamWriter, s redistopology.Stream, owner redistopology.Identity) {
 	q, err := redisdiscover.FailureQueue(s, owner)
+	for _, g := range s.Groups {
+		switch object := redistopology.GroupObject(s.Name, g.Name); {
+		case err != nil:
+			w.Omit(object, "its stream is skipped")
+		case g.Name != q.Queue().Group:
+			w.Omit(object, "it reads a dead-letter or parked queue, and is not that queue's own group")
+		}
+	}
 	if err != nil {
 		w.Omit(s.Name, err.Error())
 		return
@@ -91,6 +106,7 @@ func writeTopic(w *importconfig.StreamWriter, s redistopology.Spec) {
 	if q.Existing {
 		existing = "true"
 	}
+	w.UseStream(q.Stream, !q.Existing)
 	id := importconfig.ImportID(importconfig.EscapeID(q.Stream), s.Convention, "", "topic", s.Topic, "group", q.Group,
 		"body_field", s.BodyField, "existing", existing)
 	body := w.Topic(redistopology.GroupObject(q.Stream, q.Group), s.Names, id)

@@ -43,6 +43,7 @@ func WriteSnapshotConfig(vhosts []definitions.Snapshot, o importconfig.Options) 
 		return nil, err
 	}
 	file := importconfig.NewFile()
+	file.Unread = "the vhost's own settings, users, permissions, limits, shovels and federation"
 	var names []string
 	for _, s := range vhosts {
 		s.VHost = cmp.Or(s.VHost, rmqtopology.DefaultVHost)
@@ -80,6 +81,8 @@ type configWriter struct {
 	// Terraform resource.
 	policies     *routes.Map
 	policyLabels map[string]string
+	// bindings are those that the configuration manages.
+	bindings []rmqtopology.Binding
 }
 
 // destination is a queue or an exchange.
@@ -131,7 +134,6 @@ func (w *configWriter) writeVHost(conventions []topology.Convention, group strin
 	}
 	w.writeCustomQueues(customNames)
 	w.writePolicies(withCustom)
-	for _, b := range w.index.Dangling {
-		w.Notes = append(w.Notes, fmt.Sprintf("the binding of %q to %q with the key %q is skipped: the file does not define both of them", b.Source, b.Destination, b.RoutingKey))
-	}
+	w.noteSkippedExchanges()
+	w.noteSkippedBindings()
 }

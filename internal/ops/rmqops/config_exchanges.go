@@ -12,6 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/adopt"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
 )
 
 // writeExchanges writes Terraform resources for the exchanges that route to the queues or take their dead letters,
@@ -40,27 +41,80 @@ func (w *configWriter) writeExchanges(queues []string) {
 		}
 	}
 	for _, e := range w.index.Exchanges {
-		switch key := (destination{e.Name, true}); {
-		case !isUsed[e.Name] || w.isManaged[key] || strings.HasPrefix(e.Name, "amq."):
-		case !e.Durable || e.AutoDelete:
-			w.Notes = append(w.Notes, fmt.Sprintf("exchange %q is skipped: it is transient or auto-delete, so the broker deletes it automatically", e.Name))
-		default:
-			w.addresses[key] = address{typeExchange, w.LabelOf("exchange", e.Name)}
-			body := w.Import(typeExchange, w.addresses[key].label,
-				importconfig.EscapeID(w.index.VHost)+"/"+importconfig.EscapeID(e.Name))
-			body.SetAttributeValue("name", importconfig.Text(e.Name))
-			body.SetAttributeValue("vhost", importconfig.Text(w.index.VHost))
-			body.SetAttributeValue("type", importconfig.Text(e.Type))
-			if e.Internal {
-				body.SetAttributeValue("internal", cty.True)
-			}
-			w.writeArguments(body, "extra_arguments", e.Arguments)
+		key := destination{e.Name, true}
+		if !isUsed[e.Name] || w.isManaged[key] || isBuiltIn(e) || isShortLived(e) {
+			continue
 		}
+
+		w.addresses[key] = address{typeExchange, w.LabelOf("exchange", e.Name)}
+		body := w.Import(typeExchange, w.addresses[key].label,
+			importconfig.EscapeID(w.index.VHost)+"/"+importconfig.EscapeID(e.Name))
+		body.SetAttributeValue("name", importconfig.Text(e.Name))
+		body.SetAttributeValue("vhost", importconfig.Text(w.index.VHost))
+		body.SetAttributeValue("type", importconfig.Text(e.Type))
+		if e.Internal {
+			body.SetAttributeValue("internal", cty.True)
+		}
+		w.writeArguments(body, "extra_arguments", e.Arguments)
+	}
+}
+
+func isBuiltIn(e definitions.Exchange) bool { return strings.HasPrefix(e.Name, "amq.") }
+
+func isShortLived(e definitions.Exchange) bool { return !e.Durable || e.AutoDelete }
+
+// noteSkippedExchanges lists the exchanges that no resource manages, except those that every vhost has.
+func (w *configWriter) noteSkippedExchanges() {
+	for _, e := range w.index.Exchanges {
+		key := destination{e.Name, true}
+		if _, hasResource := w.addresses[key]; hasResource || w.isManaged[key] || isBuiltIn(e) {
+			continue
+		}
+
+		reason := "it routes to no queue that is imported as custom; to manage it, import it as a " + typeExchange
+		if isShortLived(e) {
+			reason = "it is transient or auto-delete, so the broker deletes it automatically"
+		}
+		w.Notes = append(w.Notes, fmt.Sprintf("exchange %q is skipped: %s", e.Name, reason))
+	}
+}
+
+// noteSkippedBindings lists the bindings that no resource manages, in one note for each destination.
+func (w *configWriter) noteSkippedBindings() {
+	_, skipped := rmqtopology.DiffBindings(w.bindings, w.index.Bindings)
+	var destinations []destination
+	sources := map[destination][]string{}
+	for _, b := range skipped {
+		to := destinationOf(b)
+		if sources[to] == nil {
+			destinations = append(destinations, to)
+		}
+		sources[to] = append(sources[to], fmt.Sprintf("%q with the key %q", b.Source, b.RoutingKey))
+	}
+
+	for _, to := range destinations {
+		kind := rmqtopology.BindingToQueue
+		if to.isExchange {
+			kind = rmqtopology.BindingToExchange
+		}
+		reason := "the configuration does not have that " + kind
+		if w.isManaged[to] {
+			reason = "its convention does not have them; to manage one, import it as a " + typeBinding
+		}
+		w.Notes = append(w.Notes, fmt.Sprintf("the bindings to %s %q are skipped (from %s): %s",
+			kind, to.name, strings.Join(sources[to], ", "), reason))
+	}
+
+	for _, b := range w.index.Dangling {
+		w.Notes = append(w.Notes, fmt.Sprintf("the binding of %q to %q with the key %q is skipped: "+
+			"the file does not define both of them", b.Source, b.Destination, b.RoutingKey))
 	}
 }
 
 // writeBindings writes a queue's bindings attribute.
 func (w *configWriter) writeBindings(body *hclwrite.Body, bindings []rmqtopology.Binding) {
+	w.bindings = append(w.bindings, bindings...)
+
 	var elements []hclwrite.Tokens
 	for _, b := range bindings {
 		elements = append(elements, inlineObject(field("exchange", w.reference(destination{b.Source, true})),
@@ -91,6 +145,8 @@ func (w *configWriter) separateBindings() []separateBinding {
 }
 
 func (w *configWriter) writeBinding(b separateBinding) {
+	w.bindings = append(w.bindings, b.Binding)
+
 	to, kind := destinationOf(b.Binding), rmqtopology.BindingToQueue
 	if to.isExchange {
 		kind = rmqtopology.BindingToExchange

@@ -86,12 +86,22 @@ func (w *configWriter) writePolicies(includeAll bool) {
 	for _, p := range sorted {
 		switch reason := policySkipReason(p); {
 		case isQueueOwnedPolicy(p):
+			queue := strings.TrimPrefix(p.Name, rmqtopology.OwnPolicyName(""))
+			if !w.isManaged[destination{name: queue}] {
+				w.skipPolicy(p, fmt.Sprintf("it belongs to queue %q, which is not imported", queue))
+			}
 		case reason != "":
-			w.Notes = append(w.Notes, fmt.Sprintf("%s is skipped: %s", p, reason))
+			w.skipPolicy(p, reason)
 		case includeAll || w.policyLabels[p.Name] != "":
 			w.writePolicy(p)
+		default:
+			w.skipPolicy(p, "it matches no imported queue; add custom to --convention")
 		}
 	}
+}
+
+func (w *configWriter) skipPolicy(p rmqtopology.Policy, reason string) {
+	w.Notes = append(w.Notes, fmt.Sprintf("%s is skipped: %s", p, reason))
 }
 
 func (w *configWriter) writePolicy(p rmqtopology.Policy) {

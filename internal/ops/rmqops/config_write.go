@@ -33,6 +33,7 @@ func (w *configWriter) writeTopic(t rmqdiscover.Topic) {
 		w.Note(t.Topic, "%v", err)
 	}
 	for _, objects := range objectSets {
+		w.bindings = append(w.bindings, objects.Bindings...)
 		for _, q := range objects.Queues {
 			w.isManaged[destination{name: q.Name}] = true
 		}

@@ -43,6 +43,7 @@ func WriteConfig(ctx context.Context, broker *Broker, o importconfig.Options) (*
 	if queues.Where.Account != "" {
 		w.Location += " of account " + queues.Where.Account
 	}
+	w.Unread = "SNS subscriptions, Lambda triggers, IAM policies and KMS keys"
 	return w.File, nil
 }
 

@@ -92,6 +92,29 @@ func Find(c kafkatopology.Cluster, prefix string) Found {
 	return f.Found
 }
 
+// OtherReaders names each group that reads a Kafka topic, and is not part of a topic there. The form is that of
+// [kafkatopology.GroupObject].
+func (f Found) OtherReaders() (objects []string) {
+	isPart := map[string]bool{}
+	for _, t := range f.Topics {
+		isPart[kafkatopology.GroupObject(t.Topic, t.Group())] = true
+		isPart[kafkatopology.GroupObject(t.Replay, t.Group())] = true
+		for _, hold := range t.Holds {
+			isPart[kafkatopology.GroupObject(hold.Topic, hold.Group)] = true
+		}
+	}
+
+	for name, groups := range newFinder(f.Cluster).groupsByTopic {
+		for _, group := range groups {
+			if object := kafkatopology.GroupObject(name, group); !isPart[object] {
+				objects = append(objects, object)
+			}
+		}
+	}
+	slices.Sort(objects)
+	return objects
+}
+
 func newFinder(c kafkatopology.Cluster) *finder {
 	f := &finder{
 		Found:         Found{Cluster: c, Failures: map[string]topology.Role{}},
