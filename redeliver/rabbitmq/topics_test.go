@@ -106,6 +106,14 @@ func TestTopicsUnderASmallChannelMax(t *testing.T) {
 	s.WantUndisturbed(s.Topics)
 }
 
+// RabbitMQ 4.4 lowers the default channel_max to 256. That leaves channels for 16 publishers on a connection.
+func TestTopicsUnderTheChannelMaxOf44(t *testing.T) {
+	t.Parallel()
+	s := newService(t, "?channel_max=256", 17)
+	s.WantConnections(3)
+	s.WantUndisturbed(s.Topics)
+}
+
 func TestTopicsShareConnectionsForWaitingMessages(t *testing.T) {
 	t.Parallel()
 	const waiting = 300

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 // Access has the facts about the plan of a vhost, user, permissions or policy resource. A zero value finds nothing.
@@ -28,6 +29,8 @@ type Access struct {
 	MissingUser string
 	// TooLong says why the broker would refuse the patterns of permissions.
 	TooLong error
+	// Reconnects counts the connections that the broker closes when the apply changes their user's permissions.
+	Reconnects int
 }
 
 // Check refuses a plan that apply would refuse, or that locks a client out.
@@ -39,8 +42,25 @@ func (a Access) Check() Findings {
 		refuseError("The provider would lock itself out", "", a.Lockout.Refuse()),
 		refuseError("The permissions are too long", "grants", a.TooLong),
 		a.checkCreate(), a.checkRemoval(), a.checkUser(), a.Disconnect.check(), noPassword.When(a.LosesPassword),
-		a.checkResentPassword(),
+		a.checkResentPassword(), a.checkReconnects(),
 	)
+}
+
+// PermissionsCloseConnections reports whether a version of RabbitMQ closes a user's connections to a vhost when the
+// user's permissions there change, also to wider ones.
+func PermissionsCloseConnections(version string) bool {
+	if rmqtopology.AtLeast(version, "4.4") {
+		return rmqtopology.AtLeast(version, "4.4.2")
+	}
+	return rmqtopology.AtLeast(version, "4.3.9")
+}
+
+func (a Access) checkReconnects() Findings {
+	title := fmt.Sprintf("The apply closes the connections of user %q", a.Lockout.User)
+	return newWarning(title, fmt.Sprintf("Its applications must reconnect to vhost %q, and their unacked messages are "+
+		"delivered again. This RabbitMQ closes a user's connections whenever its permissions change. Apply at a quiet "+
+		"time, or move the applications to a second user first.", a.Lockout.PermissionsIn),
+	).At("grants").When(a.Reconnects > 0)
 }
 
 // checkResentPassword says that an update sends the configured password, and refuses it if there is none.

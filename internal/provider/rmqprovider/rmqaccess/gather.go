@@ -62,3 +62,16 @@ func (g *gatherer) readConnections(ctx context.Context, d rmqplan.Disconnect) {
 	g.OK(err)
 	g.facts.Disconnect = d
 }
+
+// readReconnects counts the connections that the broker closes when a user's permissions change.
+func (g *gatherer) readReconnects(ctx context.Context, view *rmqadmin.View, granted rmqadmin.UserInVHost) {
+	version, err := view.Version(ctx)
+	if !g.OK(err) || !rmqplan.PermissionsCloseConnections(version) {
+		return
+	}
+
+	connections, err := g.Admin.UserConnections(ctx, granted.User)
+	if g.OK(err) {
+		g.facts.Reconnects = connections[granted.VHost]
+	}
+}

@@ -73,6 +73,10 @@ func (r *permissionsResource) gather(ctx context.Context, g *gatherer, e edit[pe
 		g.facts.ImportBlock = r.importBlock(plan.ID)
 		g.claimCreate(plan.key(), exists, err)
 	case state.User.Equal(plan.User):
+		changesPatterns := !plan.Read.IsUnknown() && plan.patterns() != state.patterns()
+		if changesPatterns && state.ID.Equal(plan.ID) {
+			g.readReconnects(ctx, view, granted)
+		}
 		return
 	default:
 		g.readConnections(ctx, rmqplan.Disconnect{

@@ -169,14 +169,19 @@ func (r *permissionsResource) Create(ctx context.Context, req resource.CreateReq
 
 func (r *permissionsResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	defer r.Identity.SetIdentity(ctx, &resp.State, resp.Identity, &resp.Diagnostics)
-	var plan permissionsModel
+	var plan, state permissionsModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	if err := r.write(ctx, &plan, false); err != nil {
-		r.Runtime.AddFailure(&resp.Diagnostics, "Could not update the permissions", err)
-		return
+
+	// Most edits of a manifest leave the patterns as they are, and a write can close the user's connections.
+	if plan.patterns() != state.patterns() {
+		if err := r.write(ctx, &plan, false); err != nil {
+			r.Runtime.AddFailure(&resp.Diagnostics, "Could not update the permissions", err)
+			return
+		}
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 }
