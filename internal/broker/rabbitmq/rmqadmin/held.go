@@ -37,6 +37,25 @@ func (v *View) NonEmptyQueues(ctx context.Context, vhost string, queues []string
 	return nonEmptyQueues, errors.Join(err, amqpErr)
 }
 
+// ReadyDepths is [View.Depths] with the current ready count from AMQP, which is what a length limit applies to. It does
+// not wait for the other counts, which a busy queue never shows as 0. If AMQP fails, it returns the error together with
+// the result from the management API.
+func (v *View) ReadyDepths(ctx context.Context, vhost string, queues []string) ([]Depth, error) {
+	depths, err := v.Depths(ctx, vhost, queues)
+	if err != nil {
+		return nil, err
+	}
+
+	amqpCounts, err := v.cacheOf(vhost).amqpCounter.count(ctx, v.c, vhost, queues)
+	for i, d := range depths {
+		if current := amqpCounts[d.Queue]; current.exists {
+			depths[i].Total -= d.Ready
+			depths[i].setReady(current.messages)
+		}
+	}
+	return depths, err
+}
+
 // backlogWait is how long [View.Backlog] polls for a ready count of 0, which shows that consumers keep up. It is longer
 // than the interval at which a quorum queue refreshes its counts.
 const backlogWait, backlogPoll = 6 * time.Second, 250 * time.Millisecond

@@ -28,6 +28,24 @@ func (g *QueueGatherer) countOverflow(ctx context.Context, q rmqtopology.Queue) 
 		return
 	}
 
+	f, vhost := &g.Facts.OwnPolicies, g.edit.VHost
+	f.Full = append(f.Full, g.FullQueues(ctx, OwnPolicyWrite(vhost, q))...)
+
+	// Only a refusal is worth the wait for exact counts.
+	if loss, err := ownpolicy.Dropped(ctx, view, view.ReadyDepths, vhost, q); loss != "" || err != nil {
+		g.countDropped(ctx, view, q)
+	}
+
+	if rmqplan.ShortensRetention(q, g.Facts.Around.Policies) {
+		depths, _ := view.ReadyDepths(ctx, vhost, []string{q.Name}) // a warning needs evidence
+		if len(depths) > 0 && depths[0].Ready > 0 {
+			f.Older = rmqplan.OlderMessages{Queue: q.Name, Depth: depths[0].String()}
+		}
+	}
+}
+
+// countDropped waits for a queue's current counts, and notes the messages that its new policy would drop.
+func (g *QueueGatherer) countDropped(ctx context.Context, view *rmqadmin.View, q rmqtopology.Queue) {
 	depth := rmqadmin.Depth{Queue: q.Name, Exists: true, Known: true}
 	count := func(ctx context.Context, vhost string, queues []string) ([]rmqadmin.Depth, error) {
 		depths, err := view.NonEmptyQueues(ctx, vhost, queues)
@@ -40,14 +58,6 @@ func (g *QueueGatherer) countOverflow(ctx context.Context, q rmqtopology.Queue) 
 	f := &g.Facts.OwnPolicies
 	if loss, err := ownpolicy.Dropped(ctx, view, count, g.edit.VHost, q); g.OK(err) && loss != "" {
 		f.Overflows = append(f.Overflows, rmqplan.Overflow{Queue: q.Name, Loss: loss, IsCounted: depth.Known})
-	}
-	f.Full = append(f.Full, g.FullQueues(ctx, OwnPolicyWrite(g.edit.VHost, q))...)
-
-	if rmqplan.ShortensRetention(q, g.Facts.Around.Policies) {
-		depths, _ := view.NonEmptyQueues(ctx, g.edit.VHost, []string{q.Name}) // a warning needs evidence
-		if len(depths) > 0 && depths[0].Known {
-			f.Older = rmqplan.OlderMessages{Queue: q.Name, Depth: depths[0].String()}
-		}
 	}
 }
 
@@ -62,7 +72,7 @@ func (g *Gatherer) FullQueues(ctx context.Context, w PolicyWrite) (full []rmqpla
 	policies, _ := view.Policies(ctx, w.VHost)
 	tightenings, _ := g.tightenings(ctx, w, policies)
 	for _, t := range tightenings {
-		depths, _ := view.NonEmptyQueues(ctx, w.VHost, []string{t.Queue})
+		depths, _ := view.ReadyDepths(ctx, w.VHost, []string{t.Queue})
 		for _, d := range depths {
 			full = append(full, rmqplan.FullQueue{
 				VHost: w.VHost, Tightening: t, Ready: d.Total - d.Unacknowledged, Depth: d.String(),
