@@ -150,7 +150,7 @@ func (v *healthState) countCopyFailure(target string, now time.Time, err error) 
 	failures.lastAt, failures.err = now, err
 }
 
-// repeatsBrokenRoute records that a copy reached no queue, and reports whether the log has said so already. It forgets
+// repeatsBrokenRoute records that no queue took a copy, and reports whether the log has said so already. It forgets
 // the routes to a target after degradedFor without such a copy.
 func (v *healthState) repeatsBrokenRoute(target string, err error, now time.Time) bool {
 	v.mu.Lock()

@@ -202,7 +202,8 @@ func (c *Consumer) noteUnpublished(t *task, a, next Action, err error) {
 		return
 	}
 	attrs := messageAttrs(t, "target", a.Target.Name, "delay", next.Hold, "error", err, "reason", a.Reason)
-	isRepeat := errors.Is(err, ErrNoQueue) && c.health.repeatsBrokenRoute(a.Target.Name, err, c.clock.Now())
+	concernsQueue := errors.Is(err, ErrNoQueue) || errors.Is(err, redeliver.ErrRefused) // it is missing or full
+	isRepeat := concernsQueue && c.health.repeatsBrokenRoute(a.Target.Name, err, c.clock.Now())
 	if a.Fate.waits() && errors.Is(err, ErrNoQueue) {
 		c.counters.holdQueueMissing.Add(1)
 		c.health.markMissing(a.Target.Name, c.clock.Now())

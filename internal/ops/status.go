@@ -77,6 +77,8 @@ type Queue struct {
 
 	// Due counts the messages of a work or hold queue that need a worker now.
 	Due *int64 `json:"-"`
+	// IsFull says that the queue rejects new messages at its length limit.
+	IsFull bool `json:"-"`
 	// Oldest is when the oldest message was created.
 	Oldest time.Time `json:"-"`
 	// Manifest is the queue's entry in the manifest.
@@ -219,6 +221,10 @@ func listProblems(m topology.Manifest, queues []Queue) []string {
 			addProblem("queue %q has only a minority of its replicas: its messages are unavailable", q.Name)
 		case q.State != "":
 			addProblem("queue %q is %s: its messages may be unavailable", q.Name, q.State)
+		}
+		if q.IsFull {
+			addProblem("%s %q is full, and rejects new messages: remove some, or raise its length limit",
+				RoleName(q.Role), q.Name)
 		}
 		switch q.Role {
 		case topology.RoleWork:

@@ -77,7 +77,14 @@ func editArguments(r *resource, live, planned string) []topology.Difference {
 }
 
 func editOwnPolicy(r *resource, live, planned string) []topology.Difference {
-	return r.editsIn(ownPolicies, rmqtopology.PolicyKey, live, planned)
+	edits := r.editsIn(ownPolicies, rmqtopology.PolicyKey, live, planned)
+	for i, d := range edits {
+		changesTTL := d.Key == rmqtopology.PolicyKey(rmqtopology.ArgMessageTTL) && d.Want != ""
+		if changesTTL && live == planned && r.role != topology.RoleHold {
+			edits[i].Explanation = topology.Sentences(d.Explanation, "Stored messages keep their old expiry.")
+		}
+	}
+	return edits
 }
 
 func diffQueue(r *resource, name string, from, to settings) []topology.Difference {

@@ -49,6 +49,30 @@ func TestParkedQueueMissing(t *testing.T) {
 	}
 }
 
+// TestFullParkedQueueIsLoggedOnce: each refused message is published again and again, which must not flood the log.
+func TestFullParkedQueueIsLoggedOnce(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, parking)
+	ch := rmqtest.Channel(t, w.broker, w.vhost)
+	_, err := ch.QueueDelete("orders-parked", false, false, false)
+	testkit.Must(t, err)
+
+	full := amqp091.Table{"x-queue-type": "classic", "x-max-length": 0, "x-overflow": "reject-publish"}
+	_, err = ch.QueueDeclare("orders-parked", true, false, false, false, full)
+	testkit.Must(t, err)
+	testkit.Must(t, ch.QueueBind("orders-parked", "orders-parked", "orders-retry", false, nil))
+
+	l := w.consume(redeliver.Config{}, parkAll)
+	w.publish("a", "b")
+	l.await(redeliver.EventSetAsideFailed, 4)
+	l.mustStop()
+
+	if n := strings.Count(l.log.String(), "a message's copy could not be published"); n != 1 {
+		t.Errorf("the log says so %d times:\n%s", n, l.log.String())
+	}
+	w.waitDepth("orders", 2)
+}
+
 // TestParkWithoutWritePermission: the consumer starts, dead-letters unreadable messages, and says so once.
 func TestParkWithoutWritePermission(t *testing.T) {
 	t.Parallel()

@@ -106,6 +106,7 @@ func readStatus(ctx context.Context, view *rmqadmin.View, client statsReader, m 
 		}
 		q.Messages, q.Ready, q.Unacked, q.Consumers = stats.Messages, stats.Ready, stats.Unacknowledged, stats.Consumers
 		q.In, q.Out, q.Acked, q.Oldest = stats.In, stats.Out, stats.Acked, stats.Oldest
+		q.IsFull = stats.IsFull
 		histories[i] = stats.History
 		hazards = append(hazards, rmqverify.OneReplica(ctx, view, m.VHost,
 			rmqtopology.Queue{Name: q.Name, Type: rmqtopology.Quorum}, stats.Members)...)

@@ -92,10 +92,10 @@ func (r *failureQueueResource) Schema(ctx context.Context, _ resource.SchemaRequ
 			"work_queue_type": tfutil.ChoiceAttribute([]topology.QueueType{rmqtopology.Classic, rmqtopology.Quorum},
 				"The type of the topic's work queue. Under `rabbitkit`, this queue gets the same type. Defaults to the "+
 					"convention's default."),
-			"retention": ttlAttribute("How long the queue keeps a message, such as `14d`. RabbitMQ then deletes it. " +
+			"retention": ttlAttribute("How long the queue keeps a message before RabbitMQ deletes it, such as `14d`. " +
 				"By default messages stay."),
 			"max_length": lengthAttribute("How many messages the queue keeps. Under `redeliver`, a full queue rejects new " +
-				"messages, which stay in the work queue. Under other conventions it drops its oldest."),
+				"messages, which stay in the work queue; under other conventions it drops its oldest."),
 			"acknowledge_warnings": tfutil.WarningsAttribute(rmqplan.WarningMessagesDropped, rmqplan.WarningPolicy,
 				judge.RuleOneReplica,
 				rmqplan.WarningDefaultType, rmqplan.WarningCycle, rmqplan.WarningLibraryArguments,

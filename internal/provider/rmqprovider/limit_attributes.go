@@ -12,8 +12,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
-const limitDescription = " It lives in the queue's own policy, so an edit recreates nothing. That needs the user tag " +
-	"`policymaker`; see [Limits and retention](../guides/changing_arguments.md#limits-and-retention)."
+const limitDescription = " An edit recreates nothing, and needs the user tag `policymaker`; see " +
+	"[Limits and retention](../guides/changing_arguments.md#limits-and-retention)."
 
 func lengthAttribute(description string) schema.Attribute {
 	return schema.Int64Attribute{

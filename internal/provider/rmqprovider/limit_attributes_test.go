@@ -1,11 +1,14 @@
 package rmqprovider_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/tftest"
 )
@@ -96,6 +99,44 @@ func TestFullDeadLetterQueueDropsNothing(t *testing.T) {
 	b.waitCounted("orders", 5)
 	rmqtest.WaitDepth(t, b.broker, b.vhost, "orders-dlq", 10)
 	b.isSound(c)
+
+	// The statistics show a new policy some seconds late.
+	testkit.WaitFor(t, func() (bool, string) {
+		out, _ := b.command("status", filepath.Join(c.Dir, "orders.json")).CombinedOutput()
+		return strings.Contains(string(out), `dead-letter queue "orders-dlq" is full`), string(out)
+	})
+
+	c.Edit(`retention = "14d"`, `retention = "30d"`)
+	tftest.Expect(t, c.Plan(), "Stored messages may still expire after 14d", "export or replay")
+}
+
+func TestLimitsUnderAnotherPolicy(t *testing.T) {
+	b := setup(t)
+	config := func(length int) string {
+		return b.provider + limitedOrders("", "retention = \"14d\"\ndepends_on = [redeliver_rabbitmq_policy.all]") +
+			fmt.Sprintf(`
+resource "redeliver_rabbitmq_policy" "all" {
+  name       = "all"
+  pattern    = "-dlq$"
+  definition = { "max-length" = %d, overflow = "reject-publish" }
+}`, length)
+	}
+	c := b.commandLine(config(5000))
+	c.Apply()
+
+	c.Configure(config(9000))
+	out := c.Apply()
+	tftest.Expect(t, out, `It copies the other keys from policy "all"`)
+	tftest.ExpectNot(t, out, "ignores this policy")
+	b.sets("orders-dlq", `{"max-length":9000,"message-ttl":1209600000,"overflow":"reject-publish"}`)
+	b.isSound(c)
+
+	b.request(http.MethodPut, "policies/%s/ops", json.RawMessage(
+		`{"pattern": "-dlq$", "priority": 2000, "definition": {"delivery-limit": 2000000}}`))
+	testkit.WaitFor(t, func() (bool, string) {
+		out, err := b.command("verify", "--strict", filepath.Join(c.Dir, "orders.json")).CombinedOutput()
+		return err != nil && strings.Contains(string(out), "lacks its limits"), string(out)
+	})
 }
 
 func TestLimitThatDropsStoredMessagesIsRefused(t *testing.T) {
@@ -191,6 +232,9 @@ func TestLimitTakesOverFromAnArgument(t *testing.T) {
 	tftest.ExpectNot(t, c.Apply(), "Warning")
 	b.sets("orders", `{"max-length":5000}`)
 	b.isSound(c)
+
+	c.Edit("max_length = 5000", "max_length = 200000")
+	tftest.Expect(t, c.PlanFails(), "would keep its limit of 100000", `Remove "x-max-length" from ignore_arguments`)
 }
 
 func TestLimitsNeedThePolicymakerOnlyIfSet(t *testing.T) {

@@ -38,7 +38,7 @@ func settingsViaAttributes(object string) map[string]schema.Attribute {
 }
 
 const policyDescription = "as canonical JSON, by key: `name`, `pattern`, `apply-to`, `priority` and each setting, such as `message-ttl`. " +
-	"Drift is corrected in place. If the policy copies another, it is known only after an apply that changes the " +
+	"Drift is corrected in place; if the policy copies another, it is known only after an apply that changes the " +
 	"resource. Null with `settings_via = \"arguments\"`, unless the queue has limits or a retention."
 
 func policyAttribute(object string) schema.Attribute {

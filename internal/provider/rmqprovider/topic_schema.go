@@ -99,11 +99,11 @@ func (*topicResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp
 					"and to none otherwise. Changing it recreates the queue.",
 			},
 			"max_length": lengthAttribute("How many messages may wait in the work queue, or in each shard. Under " +
-				"`redeliver`, a full queue rejects new messages, which publishers notice through confirms. Under other " +
+				"`redeliver`, a full queue rejects new messages, which publishers notice through confirms; under other " +
 				"conventions it dead-letters its oldest, or drops them if it has no dead-letter route."),
 			"max_length_bytes": lengthAttribute("The same limit as `max_length`, for the total size of the messages' bodies."),
 			"message_ttl": ttlAttribute("How long a message may wait in the work queue, such as `1h`. RabbitMQ then " +
-				"dead-letters it, or drops it if the queue has no dead-letter route. A new value applies to new messages."),
+				"dead-letters it, or drops it if the queue has no dead-letter route."),
 			"allow_message_loss": tfutil.FlagAttribute("Accept a topic without a dead-letter queue, or one whose dead " +
 				"letters do not reach it: rejected and exhausted messages are discarded. Defaults to `false`."),
 			"bindings": schema.SetNestedAttribute{

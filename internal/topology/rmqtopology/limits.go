@@ -32,6 +32,17 @@ func FormatTTL(milliseconds int64) string {
 	return topology.FormatDuration(time.Duration(min(milliseconds, topology.MaxDelay.Milliseconds())) * time.Millisecond)
 }
 
+// TTL returns the queue's message TTL under a vhost's policies, in milliseconds, or [Unlimited].
+func (q Queue) TTL(policies []Policy) int64 {
+	if ttl, isSet := q.EffectiveSettings(policies, "")[ArgMessageTTL].(int64); isSet {
+		return ttl
+	}
+	return Unlimited
+}
+
+// PlannedTTL is [Queue.TTL] after an apply has written or deleted the queue's own policy.
+func (q Queue) PlannedTTL(policies []Policy) int64 { return q.TTL(q.withoutOwnPolicy(policies)) }
+
 // WithLimits returns the objects with limits among the arguments of each queue. [Objects.LimitsViaPolicy] or
 // [Objects.ViaPolicy] then moves them to the queue's own policy.
 func (o Objects) WithLimits(c topology.Convention, limits topology.Arguments) (Objects, error) {
@@ -167,6 +178,18 @@ func (q Queue) copiedSettings(policies []Policy) topology.Arguments {
 		return topology.CanonicalJSON(value) != topology.CanonicalJSON(own.Definition[PolicyKey(key)])
 	})
 	return copied
+}
+
+// Copies reports whether a queue's own policy has every setting of another policy, or a limit in its place.
+func (p Policy) Copies(other Policy) bool {
+	for key, value := range other.Definition {
+		isEqual := topology.CanonicalJSON(p.Definition[key]) == topology.CanonicalJSON(value)
+		isLimit := LimitAttributes(topology.RoleWork)["x-"+key] != "" && p.Definition[key] != nil
+		if !isEqual && !isLimit {
+			return false
+		}
+	}
+	return true
 }
 
 // LowerLimits returns the limits that give a queue with these live arguments the settings of q. It returns nil if

@@ -1,11 +1,13 @@
 package rmqadmin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
 	"net/url"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
@@ -24,6 +26,8 @@ type Stats struct {
 	Oldest time.Time
 	// NoCapacity says that an argument or a policy sets a length limit of 0.
 	NoCapacity bool
+	// IsFull says that the queue has reached a limit on its number of messages, and rejects new ones.
+	IsFull bool
 	// IsClassic is true for a classic queue.
 	IsClassic bool
 	// LacksMajority is as in [LiveQueue.LacksMajority].
@@ -46,18 +50,31 @@ type rate struct {
 	Samples Series   `json:"samples"`
 }
 
-// notableSettings records whether a queue's arguments or policy set a length limit of 0, and one replica.
-type notableSettings struct{ hasZeroLimit, hasOneReplica bool }
+// notableSettings records a few of the settings in a queue's arguments or policy.
+type notableSettings struct {
+	hasZeroLimit  bool
+	hasOneReplica bool
+	// maxLength is 0 if it is not set.
+	maxLength       int64
+	rejectsWhenFull bool
+}
+
+func (l notableSettings) isReachedBy(messages int64) bool {
+	return l.maxLength > 0 && messages >= l.maxLength
+}
 
 // UnmarshalJSON ignores anything but an object, because some brokers send an empty object as a list.
 func (l *notableSettings) UnmarshalJSON(data []byte) error {
 	var settings map[string]json.RawMessage
 	if json.Unmarshal(data, &settings) == nil {
-		l.hasOneReplica = string(settings[rmqtopology.ArgQuorumGroupSize]) == "1"
-		for _, key := range []string{rmqtopology.ArgMaxLength, rmqtopology.ArgMaxLengthBytes} {
-			l.hasZeroLimit = l.hasZeroLimit || string(settings[key]) == "0" ||
-				string(settings[rmqtopology.PolicyKey(key)]) == "0"
+		value := func(key string) string {
+			return cmp.Or(string(settings[key]), string(settings[rmqtopology.PolicyKey(key)]))
 		}
+
+		l.hasOneReplica = string(settings[rmqtopology.ArgQuorumGroupSize]) == "1"
+		l.hasZeroLimit = value(rmqtopology.ArgMaxLength) == "0" || value(rmqtopology.ArgMaxLengthBytes) == "0"
+		l.maxLength, _ = strconv.ParseInt(value(rmqtopology.ArgMaxLength), 10, 64)
+		l.rejectsWhenFull = value(rmqtopology.ArgOverflow) == `"reject-publish"`
 	}
 	return nil
 }
@@ -119,6 +136,11 @@ func (wire wireStats) stats() Stats {
 		LacksMajority: LiveQueue{Members: wire.Members, Online: wire.Online}.LacksMajority(),
 		IsClassic:     wire.Type == string(rmqtopology.Classic),
 	}
+
+	ready := valueOrZero(wire.Ready)
+	rejects := wire.Arguments.rejectsWhenFull || wire.Policy.rejectsWhenFull
+	s.IsFull = rejects && (wire.Arguments.isReachedBy(ready) || wire.Policy.isReachedBy(ready))
+
 	if wire.Type == string(rmqtopology.Quorum) && !wire.Arguments.hasOneReplica {
 		s.Members = wire.Members
 	}

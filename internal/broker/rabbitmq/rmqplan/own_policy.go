@@ -48,7 +48,7 @@ type OwnPolicies struct {
 type OwnPolicyFacts struct {
 	Overflows []Overflow
 	Full      []FullQueue
-	Older     OlderMessages
+	TTLs      []TTLChange
 	// NoPolicymaker is set if the provider's user lacks the tag for policies, and may change the queues.
 	NoPolicymaker error
 }
@@ -76,9 +76,14 @@ func (e *Edit) checkOwnPolicies(f EditFacts) Findings {
 		overflows = append(overflows, o.check(e.VHost, e.DeleteNonEmpty))
 	}
 
+	var stored Findings
+	for _, c := range f.OwnPolicies.TTLs {
+		stored = append(stored, c.check(e.VHost)...)
+	}
+
 	return slices.Concat(
 		refuseError(noPolicymakerTitle, "settings_via", f.OwnPolicies.NoPolicymaker),
-		overflows.asOneCause(), checkFull(f.OwnPolicies.Full), f.OwnPolicies.Older.check(e.VHost),
+		overflows.asOneCause(), checkFull(f.OwnPolicies.Full), stored, e.checkLowerArguments(),
 		e.explainOwnPolicies(f.Around),
 	)
 }
@@ -86,7 +91,11 @@ func (e *Edit) checkOwnPolicies(f EditFacts) Findings {
 // explainOwnPolicies says what apply does about the policies that differ from those in the state.
 func (e *Edit) explainOwnPolicies(around rmqtopology.Surroundings) Findings {
 	changed := slices.DeleteFunc(e.ChangedPolicies(), func(q rmqtopology.Queue) bool {
-		return editsOnlyLimits(q, appliedVersion(q, e.StateQueues), e.Policies.InState[q.Name])
+		// A topic with a dead-letter queue may still lack a route to it, as under queuey.
+		hasRoute := q.Settings()[rmqtopology.ArgDeadLetterExchange] != nil
+		surprises := q.Role == topology.RoleWork && q.Policy != nil && !hasRoute && e.KeepsRoutes
+
+		return !surprises && editsOnlyLimits(q, appliedVersion(q, e.StateQueues), e.Policies.InState[q.Name])
 	})
 	if len(changed) == 0 {
 		return nil
@@ -108,6 +117,8 @@ func (e *Edit) explainOwnPolicies(around rmqtopology.Surroundings) Findings {
 	switch {
 	case changed[0].Policy == nil:
 		effect = "Apply deletes it, because the queue's settings are in its arguments."
+	case changed[0].HasPolicyForLimits():
+		effect += " " + describeCopies(changed[0], around.Policies)
 	case changesDelay:
 		effect += " Existing messages keep their old delay, and newer messages wait behind them."
 	}

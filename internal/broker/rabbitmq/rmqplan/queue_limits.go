@@ -59,33 +59,84 @@ func editsOnlyLimits(q, applied rmqtopology.Queue, live map[string]string) bool 
 	})
 }
 
-// ShortensRetention reports whether a dead-letter or parked queue gets a retention that its messages do not have.
-func ShortensRetention(q rmqtopology.Queue, policies []rmqtopology.Policy) bool {
-	retention, isSet := q.Limits[rmqtopology.ArgMessageTTL].(int64)
-	if !isSet || q.Role == topology.RoleWork {
-		return false
-	}
-
-	q.Policy = nil
-	current, hasRetention := q.EffectiveSettings(policies, "")[rmqtopology.ArgMessageTTL].(int64)
-	return !hasRetention || retention < current
-}
-
-// OlderMessages are the messages that a queue has when its retention gets shorter.
-type OlderMessages struct {
+// TTLChange is a change of a queue's TTL or retention, which RabbitMQ applies only to new messages.
+type TTLChange struct {
 	Queue string
-	// Depth describes them, such as `queue "orders-dlq" has 3 messages`.
+	// Depth describes the stored messages, such as `queue "orders-dlq" has 3 messages`. It is "" if there are none.
 	Depth string
+
+	// before and after are in milliseconds, or [rmqtopology.Unlimited].
+	before, after int64
 }
 
-func (o OlderMessages) check(vhost string) Findings {
-	found := newWarning("Older messages keep the new retention from working",
-		fmt.Sprintf("In vhost %q %s.", vhost, o.Depth))
+// TTLChangeOf reports whether writing a queue's own policy changes its TTL in a way that its stored messages would
+// undermine. Consumers soon take the messages that are ahead of a work queue's shorter TTL.
+func TTLChangeOf(q rmqtopology.Queue, policies []rmqtopology.Policy) (c TTLChange, matters bool) {
+	c = TTLChange{Queue: q.Name, after: q.PlannedTTL(policies)}
+	q.Policy = nil
+	c.before = q.TTL(policies)
+
+	switch q.Role {
+	case topology.RoleHold:
+		return c, false
+	case topology.RoleWork:
+		return c, c.after > c.before
+	default:
+		return c, c.after != c.before
+	}
+}
+
+func (c TTLChange) check(vhost string) Findings {
+	backlog := fmt.Sprintf("In vhost %q %s.", vhost, c.Depth)
+
+	found := newWarning("Older messages keep the new retention from working", backlog)
 	found.Cause = "RabbitMQ applies a retention only to new messages, and no message expires behind an older one."
 	found.Fix = "Replay, export or purge the older messages."
-	found.Object = o.Queue
 
-	return found.At("retention").When(o.Queue != "")
+	switch {
+	case c.after > c.before:
+		found = newWarning(fmt.Sprintf("Stored messages may still expire after %s", rmqtopology.FormatTTL(c.before)), backlog)
+		found.Cause = "RabbitMQ fixes a message's expiry when it arrives, so this edit applies only to new messages."
+		found.Fix = "To keep the stored messages, consume, export or replay them before they expire."
+	case c.before != rmqtopology.Unlimited:
+		found.Fix = fmt.Sprintf("They keep their retention of %s, unless you replay or purge them.",
+			rmqtopology.FormatTTL(c.before))
+	}
+
+	found.Object = c.Queue
+	return found.When(c.Depth != "")
+}
+
+// checkLowerArguments refuses a limit that would have no effect, because the queue keeps a lower argument.
+func (e *Edit) checkLowerArguments() (found Findings) {
+	for _, q := range e.Objects.Queues {
+		kept := ParseStateArguments(q.Name, e.PlannedArguments[q.Name]).Arguments
+
+		for key, attribute := range rmqtopology.LimitAttributes(q.Role) {
+			limit, isSet := q.Limits[key].(int64)
+			argument, isKept := kept[key].(int64)
+			if !isSet || !isKept || argument >= limit {
+				continue
+			}
+
+			refusal := newRefusal("An ignored argument is below the limit",
+				fmt.Sprintf("Queue %q would keep its limit of %s.", q.Name, limitText(key, kept)))
+			refusal.Cause = fmt.Sprintf("It has the argument %s, and %s can only lower that.", key, attribute)
+			refusal.Fix = fmt.Sprintf("Remove %q from ignore_arguments, which recreates the queue once.", key)
+			found = append(found, refusal.At(attribute))
+		}
+	}
+
+	slices.SortFunc(found, func(a, b topology.Finding) int { return strings.Compare(a.String(), b.String()) })
+	return found
+}
+
+// describeCopies says where the other keys of a policy for limits come from.
+func describeCopies(q rmqtopology.Queue, policies []rmqtopology.Policy) string {
+	if others := q.OtherPolicies(policies, ""); len(others) > 0 {
+		return fmt.Sprintf("It copies the other keys from %s.", others[0])
+	}
+	return "It keeps only the queue's limits, because no other policy matches the queue."
 }
 
 // Successors returns the queue that takes over from each queue that the change renames, by the old name.

@@ -21,7 +21,7 @@ func (g *QueueGatherer) readPolicymaker(ctx context.Context) {
 	}
 }
 
-// countOverflow counts the messages that a change of a queue's own policy would drop, refuse or keep too long.
+// countOverflow counts the messages that a change of a queue's own policy would drop or refuse, or would not apply to.
 func (g *QueueGatherer) countOverflow(ctx context.Context, q rmqtopology.Queue) {
 	view, err := g.ViewForChecks()
 	if err != nil {
@@ -36,10 +36,11 @@ func (g *QueueGatherer) countOverflow(ctx context.Context, q rmqtopology.Queue) 
 		g.countDropped(ctx, view, q)
 	}
 
-	if rmqplan.ShortensRetention(q, g.Facts.Around.Policies) {
+	if c, matters := rmqplan.TTLChangeOf(q, g.Facts.Around.Policies); matters {
 		depths, _ := view.ReadyDepths(ctx, vhost, []string{q.Name}) // a warning needs evidence
 		if len(depths) > 0 && depths[0].Ready > 0 {
-			f.Older = rmqplan.OlderMessages{Queue: q.Name, Depth: depths[0].String()}
+			c.Depth = depths[0].String()
+			f.TTLs = append(f.TTLs, c)
 		}
 	}
 }

@@ -241,6 +241,13 @@ func sameDefinition(a, b rmqtopology.Policy) bool {
 	return topology.CanonicalJSON(a.Definition) == topology.CanonicalJSON(b.Definition)
 }
 
+// isCopiedBy reports whether a queue's own policy has copied the policy that a change replaces.
+func (o object) isCopiedBy(own rmqtopology.Policy, change Change) bool {
+	return slices.ContainsFunc(o.policies, func(old rmqtopology.Policy) bool {
+		return change.replaces(old) && own.Copies(old)
+	})
+}
+
 // conflictRisks compares the new policy with the queue's own policy, and with others of the same priority.
 func (o object) conflictRisks(q rmqtopology.Queue, change Change, concurrent []Change) []Risk {
 	p := change.New
@@ -260,6 +267,8 @@ func (o object) conflictRisks(q rmqtopology.Queue, change Change, concurrent []C
 			Kind: Conflict, Problem: fmt.Sprintf("queue %q would lose the settings in its own %s", q.Name, own),
 			Fix: fmt.Sprintf("Exclude the queue from pattern, or set a priority below %d", own.Priority),
 		}}
+	case own != nil && o.isCopiedBy(*own, change):
+		return nil // the queue's resource copies the new version too
 	case own != nil:
 		return []Risk{
 			{

@@ -119,6 +119,12 @@ func (q Queue) describeSetting(key string) topology.Finding {
 func (q Queue) Unstated(
 	live rmqtopology.LiveQueue, differences []topology.Difference,
 ) (hazards, notes []topology.Finding) {
+	if winner, isOutranked := q.outranksLimits(live); isOutranked {
+		hazards = append(hazards, lostLimits(q.Queue, winner))
+		q.Around.Policies = slices.DeleteFunc(slices.Clone(q.Around.Policies), func(p rmqtopology.Policy) bool {
+			return p.Name == rmqtopology.OwnPolicyName(q.Name)
+		})
+	}
 	unstated := q.unstatedSettings(live, differences)
 
 	// From here on, q is the live queue.
@@ -142,6 +148,35 @@ func (q Queue) Unstated(
 		}
 	}
 	return hazards, notes
+}
+
+// outranksLimits returns the policy that applies to a dead-letter or parked queue instead of its policy for limits. The
+// manifest states a work queue's limits, so their absence is drift.
+func (q Queue) outranksLimits(live rmqtopology.LiveQueue) (winner rmqtopology.Policy, isOutranked bool) {
+	q.Type = live.Type
+	if q.Role == topology.RoleWork || q.LiveLimits(q.Convention, q.Around.Policies) == nil {
+		return winner, false
+	}
+
+	own := rmqtopology.OwnPolicy(q.Name, q.Around.Policies)
+	for _, p := range q.OtherPolicies(q.Around.Policies, "") {
+		if p.Priority > own.Priority && !p.MayMatch(q.Queue) {
+			return p, true
+		}
+	}
+	return winner, false
+}
+
+func lostLimits(q rmqtopology.Queue, winner rmqtopology.Policy) topology.Finding {
+	return topology.Finding{
+		Rule:   rmqtopology.RulePolicy,
+		Key:    winner.Name,
+		Object: q.Name,
+		Title:  "A policy outranks a queue's own policy: " + winner.String(),
+		Effect: fmt.Sprintf("The %s %q lacks its limits.", q.Role.Text(), q.Name),
+		Cause:  fmt.Sprintf("RabbitMQ applies %s instead of its own policy.", winner),
+		Fix:    "Run terraform apply, which copies that policy and outranks it.",
+	}
 }
 
 // unstatedSettings returns the arguments, properties and keys of the queue's own policy that the manifest leaves open.
