@@ -65,8 +65,8 @@ func partAttributes(
 			MarkdownDescription: "Additional arguments of " + object + " that the provider does not compute, " +
 				"such as `{ \"x-queue-leader-locator\" = \"balanced\" }` or, under `custom`, the dead-letter exchange. " +
 				"Numbers and booleans may be text, " +
-				"and limits such as `x-max-length` or `x-message-ttl` can make the broker drop messages. Changing one recreates the queue, " +
-				"so prefer an attribute if the resource has one for that limit.",
+				"and limits such as `x-max-length` or `x-message-ttl` can make the broker drop messages. " +
+				"Changing one recreates the queue, so prefer an attribute if the resource has one for that limit.",
 		},
 		"ignore_arguments": schema.SetAttribute{
 			Optional: true, ElementType: types.StringType,

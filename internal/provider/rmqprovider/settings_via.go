@@ -113,9 +113,9 @@ func withPolicies(
 	return objects, rmqplan.MergePolicies(vhost, objects.Queues, policies), nil
 }
 
-// mergesAtApply reports whether the plan must leave the queues' own policies unknown. They may include the keys of other
-// policies, which may change before the apply, and Terraform rejects a result that differs from the plan. An unchanged
-// or paused resource is not written, so its policies stay known.
+// mergesAtApply reports whether the plan must leave the queues' own policies unknown. They may include the keys of
+// other policies, which may change before the apply, and Terraform rejects a result that differs from the plan. An
+// unchanged or paused resource is not written, so its policies stay known.
 func (e *resolution) mergesAtApply(ctx context.Context) bool {
 	req, resp := e.req, e.resp
 	switch {

@@ -139,6 +139,16 @@ func (d Deliveries) advice(version string) string {
 		return fmt.Sprintf("Recreate the queue with %s = %d, because a policy cannot raise that argument",
 			ArgDeliveryLimit, failureQueueDeliveryLimit)
 	}
+
+	// A policy for limits copies the new policy. If that repeated the limits, they would outlive their attributes.
+	hasLiveLimits := d.Queue.Policy == nil && d.Queue.LiveLimits(topology.Custom, d.Policies) != nil
+	nextStep := ""
+	if d.Queue.HasPolicyForLimits() || hasLiveLimits {
+		d.Policies = d.Queue.withoutOwnPolicy(d.Policies)
+		d.Policy = ""
+		nextStep = ", and run terraform apply, which copies it into the queue's own policy"
+	}
+
 	definition, priority := topology.Arguments{}, 0
 	for _, p := range d.Queue.Policies(d.Policies, d.Policy) {
 		if !p.Operator {
@@ -151,10 +161,10 @@ func (d Deliveries) advice(version string) string {
 	definition[key] = int64(failureQueueDeliveryLimit)
 	pattern, settings := shellQuote(exactPattern([]string{d.Queue.Name})), shellQuote(topology.CanonicalJSON(definition))
 	if d.VHost == "" {
-		return fmt.Sprintf("Raise the limit with a policy (pattern %s, definition %s)", pattern, settings)
+		return fmt.Sprintf("Raise the limit with a policy (pattern %s, definition %s)%s", pattern, settings, nextStep)
 	}
 	return fmt.Sprintf("Raise the limit with a policy (rabbitmqctl set_policy -p %s --apply-to queues --priority %d %s %s %s)",
-		shellQuote(d.VHost), priority, shellQuote(key+"-"+d.Queue.Name), pattern, settings)
+		shellQuote(d.VHost), priority, shellQuote(key+"-"+d.Queue.Name), pattern, settings) + nextStep
 }
 
 func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }

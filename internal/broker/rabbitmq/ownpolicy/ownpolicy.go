@@ -1,6 +1,6 @@
 // Package ownpolicy writes and deletes a queue's own policy, which the provider creates for that queue alone. It has
-// the queue's limits, and under settings_via = "policy" its other settings too. The package drops no message unless it is
-// told to, and knows no Terraform.
+// the queue's limits, and under settings_via = "policy" its other settings too. The package drops no message unless it
+// is told to, and knows no Terraform.
 package ownpolicy
 
 import (

@@ -51,7 +51,7 @@ func TestEndingPolicies(t *testing.T) {
 		"both names":       {pattern: "^(old|q)$"},
 		"neither name":     {pattern: "^other$"},
 		"its own limit":    {pattern: "^old$", limits: topology.Arguments{rmqtopology.ArgMaxLength: int64(9)}},
-		"another limit":    {pattern: "^old$", limits: topology.Arguments{rmqtopology.ArgMessageTTL: int64(9)}, want: warning},
+		"a TTL":            {pattern: "^old$", limits: topology.Arguments{"x-message-ttl": int64(9)}, want: warning},
 		"an Erlang regexp": {pattern: "^(?=old)"},
 	} {
 		q := quorum(topology.Arguments{})
