@@ -106,6 +106,13 @@ func onRabbitMQ(e *estate) {
 			"auto_delete": "true", "internal": "true", "pattern": `"^traces"`, "definition": "{ max-length = 20 }",
 			"priority": "3", "apply_to": `"all"`, "tags": `["monitoring"]`, "description": `"edited"`,
 		}},
+		{
+			inPlace(attributes{"max_length": "5000", "max_length_bytes": "900000", "message_ttl": `"1d"`, "retention": `"14d"`}),
+			attributes{
+				"max_length": "7000", "max_length_bytes": "800000", "message_ttl": `"2d"`, "retention": `"30d"`,
+				"delivery_limit": "70",
+			},
+		},
 		{rabbitKit, attributes{"max_priority": "5"}},
 		{rabbitKit, attributes{"topic queue_type": `"quorum"`, "dead_letter_queue work_queue_type": `"quorum"`}},
 	}
