@@ -131,6 +131,10 @@ resource "redeliver_rabbitmq_policy" "all" {
 	b.sets("orders-dlq", `{"max-length":9000,"message-ttl":1209600000,"overflow":"reject-publish"}`)
 	b.isSound(c)
 
+	// The queue would copy the policy, so its own policy must not hide the loss.
+	c.Edit(`overflow = "reject-publish"`, `overflow = "reject-publish", expires = 60000`)
+	tftest.Expect(t, c.PlanFails(), "The change of a policy loses messages", "allow_message_loss")
+
 	b.request(http.MethodPut, "policies/%s/ops", json.RawMessage(
 		`{"pattern": "-dlq$", "priority": 2000, "definition": {"delivery-limit": 2000000}}`))
 	testkit.WaitFor(t, func() (bool, string) {

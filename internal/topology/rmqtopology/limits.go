@@ -165,6 +165,29 @@ func (q Queue) LiveLimits(c topology.Convention, policies []Policy) topology.Arg
 	}
 }
 
+// WithLimitsAsArguments returns a live queue and its policies as if its limits were arguments, and it had no own
+// policy. Other policies then apply to it directly, instead of through the copies in its own policy. It changes nothing
+// if the queue has no policy for limits.
+func (q Queue) WithLimitsAsArguments(policies []Policy) (Queue, []Policy) {
+	// The broker does not know a queue's role.
+	for _, role := range []topology.Role{topology.RoleWork, topology.RoleDeadLetter} {
+		limits := Queue{Role: role, Name: q.Name, Type: q.Type}.LiveLimits(topology.Redeliver, policies)
+		if limits == nil {
+			continue
+		}
+
+		settings := OwnPolicy(q.Name, policies).MergeWithArguments(nil)
+		if limits[ArgMaxLength] != nil && settings[ArgOverflow] == rejectPublish {
+			limits[ArgOverflow] = rejectPublish
+		}
+
+		q.Arguments = q.Arguments.Clone()
+		maps.Copy(q.Arguments, limits)
+		return q, q.withoutOwnPolicy(policies)
+	}
+	return q, policies
+}
+
 // copiedSettings returns the settings that a live queue's own policy shares with the next policy that matches it.
 func (q Queue) copiedSettings(policies []Policy) topology.Arguments {
 	own := OwnPolicy(q.Name, policies)

@@ -107,6 +107,7 @@ func (v VHost) Risks(change Change, concurrent []Change) []Risk {
 		}
 		queueRisks := o.conflictRisks(q, change, concurrent)
 		if q.Policy == nil && !slices.ContainsFunc(queueRisks, func(r Risk) bool { return r.Kind == Conflict }) {
+			q, o.policies = q.WithLimitsAsArguments(o.policies) // its policy for limits will copy the change
 			queueRisks = append(queueRisks, o.risks(change, concurrent, func(before, after rmqtopology.Policy) []Risk {
 				return a.compareQueue(q, before, after)
 			})...)
