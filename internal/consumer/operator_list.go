@@ -69,7 +69,7 @@ func (c *Consumer) describeQueue() retrying.Queue {
 		Broker: c.manifest.Broker, VHost: c.manifest.VHost, Topic: c.manifest.Topic, Queue: c.queue.Name,
 		Unlisted: unrecorded + load.inherited, AcceptsActions: c.cfg.ActionToken != nil,
 		Unsettled: unsettled, Delivered: c.counters.delivered.Load(), Full: full, Group: c.queue.Reader(),
-		Policy: c.policy().description,
+		Policy: c.policy().description, Pauses: c.pauses(),
 	}
 }
 

@@ -58,6 +58,8 @@ type Queue struct {
 	Delivered uint64 `json:"delivered,omitempty"`
 	// Full says which limit of waiting messages the consumer has reached, and what to do.
 	Full string `json:"full,omitempty"`
+	// Pauses says who has paused the consumer. It is empty if the consumer runs.
+	Pauses []Pause `json:"pauses,omitempty"`
 }
 
 // Place says where a message waits.
