@@ -132,7 +132,8 @@ type failure struct {
 func (f *failure) String() string {
 	var b strings.Builder
 	for _, v := range f.violations {
-		fmt.Fprintf(&b, "%s\n    %s\n", v.kind(), strings.ReplaceAll(v.detail, "\n", "\n    "))
+		// CI's summary shows only the first line of a failure.
+		fmt.Fprintf(&b, "%s: %s\n", v.kind(), strings.ReplaceAll(v.detail, "\n", "\n    "))
 	}
 	fmt.Fprintf(&b, "--- setup: %v\n", f.scenario.Estate.Setup)
 	for i, step := range f.scenario.Steps {
