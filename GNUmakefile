@@ -309,6 +309,11 @@ bench-batch: ## a batch handler beside bare batching loops on RabbitMQ and Kafka
 	@go build -C bench -o ../bin/bench-service ./service
 	bin/bench-service -batches -rabbitmq $(RABBITMQ) $(BENCHFLAGS)
 
+.PHONY: bench-keys
+bench-keys: ## one customer's jobs behind another's backlog, under a key limit on all brokers, in 2 minutes
+	@go build -C bench -o ../bin/bench-service ./service
+	bin/bench-service -keys -rabbitmq $(RABBITMQ) $(BENCHFLAGS)
+
 .PHONY: bench-memory
 bench-memory: ## peak memory under a backlog on all brokers, in 10 minutes (Linux)
 	@go build -C bench -o ../bin/bench-service ./service

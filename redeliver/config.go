@@ -128,6 +128,11 @@ type Config struct {
 	// Defaults to 0: no limit.
 	RateLimit float64
 
+	// KeyLimit limits the concurrent handler calls for each key, such as a customer.
+	//
+	// Defaults to no limit.
+	KeyLimit KeyLimit
+
 	// Outage tunes or disables the slowing of retries while every message fails.
 	Outage Outage
 
@@ -239,6 +244,9 @@ func (c Config) Validate() error {
 	c.Batch.Concurrency = limits.BatchConcurrency
 
 	if err := c.validateBatch(); err != nil {
+		return err
+	}
+	if err := c.validateKeyLimit(); err != nil {
 		return err
 	}
 	errorIf := func(isInvalid bool, format string, args ...any) error {

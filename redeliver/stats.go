@@ -75,7 +75,8 @@ type Stats struct {
 	InFlight int
 	// Held is how many messages are currently waiting to be retried, deferred or published again, or for an outage to end.
 	Held int
-	// Waiting is how many messages of a sequenced topic are currently waiting behind another with the same key.
+	// Waiting is how many messages are currently waiting behind others with the same key: on a sequenced topic, or under
+	// Config.KeyLimit.
 	Waiting int
 	// Prefetched is how many messages are currently waiting for a free worker.
 	Prefetched int

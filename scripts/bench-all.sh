@@ -37,6 +37,7 @@ measure outage bench-outage
 measure sqs bench-sqs
 measure service bench-service
 measure batch bench-batch
+measure keys bench-keys
 measure sidecar bench-sidecar -runs 5 -messages 10000
 measure dlq bench-dlq
 measure scale bench-scale

@@ -42,6 +42,7 @@ func main() {
 	flag.StringVar(&o.brokers, "broker", allBrokers(), "the brokers to measure, separated by commas")
 	flag.StringVar(&o.rabbitMQ, "rabbitmq", "", "the RabbitMQ series, such as 4.3 (default: the installed server)")
 	batches := flag.Bool("batches", false, "measure a batch handler on RabbitMQ and Kafka instead")
+	keys := flag.Bool("keys", false, "measure a limit for each key instead")
 	memory := flag.Bool("memory", false, "measure the peak memory under a backlog instead")
 	flag.BoolVar(&o.isOutage, "outage", false, "measure the peak memory while twenty topics fail instead")
 	flag.IntVar(&o.backlog, "backlog", 250_000, "with -memory, the number of messages")
@@ -53,6 +54,9 @@ func main() {
 		}
 		if o.isOutage {
 			return measureOutage(ctx, o)
+		}
+		if *keys {
+			return measureKeys(ctx, o)
 		}
 		if *batches {
 			return measureBatches(ctx, o)

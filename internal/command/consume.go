@@ -108,6 +108,9 @@ func (a *app) consumeCommand() *cobra.Command {
 		"message `header` with the key of a sequenced topic on RabbitMQ")
 	f.IntVar(&c.Workers, "workers", redeliver.DefaultWorkers,
 		"concurrent requests, for each topic and shard; without this flag, fewer if the server queues them")
+	f.StringVar(&cfg.KeyHeader, "key-header", "", "message `header` with the key for --workers-per-key, such as customer")
+	f.IntVar(&c.KeyLimit.Workers, "workers-per-key", 0,
+		"most concurrent requests for one value of --key-header, for each topic (default: no limit)")
 	f.BoolVar(&c.NoPrefetch, "no-prefetch", false,
 		"take a message only for a free worker, so that instances share slow jobs")
 	f.Float64Var(&c.RateLimit, "rate", 0, "most requests per second, for each shard (default: no limit)")

@@ -33,6 +33,9 @@ func OpenBatches(o Options) (*Batches, error) {
 	case o.Config.RateLimit != 0:
 		return nil, errors.New("Config.RateLimit cannot pace messages that are already received; " +
 			"remove it, and limit the function's concurrency")
+	case o.Config.KeyLimit.Key != nil:
+		return nil, errors.New("Config.KeyLimit cannot limit messages that are already received; " +
+			"remove it, and publish with a MessageGroup for each key")
 	case o.Config.Sequence != nil && o.Config.Sequence.OnFailure == redeliver.FailAll:
 		return nil, errors.New("Config.Sequence.OnFailure is FailAll, but the next batch may go to another process; " +
 			"use redeliver.SkipFailed")

@@ -27,6 +27,7 @@
 //	budget.go      the memory that the topics of a process share
 //	migration.go   requeuing waiting deliveries while their queue is recreated
 //	lanes.go       sequenced topics: one message of a key at a time
+//	key_*.go       Config.KeyLimit: a few messages of a key at a time
 //	health.go      what is wrong, in words for an operator
 //	failure.go     what is known about failing messages, also while they wait in the broker
 //	operator*.go   listing those messages, and retrying or dead-lettering them on request

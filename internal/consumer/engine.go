@@ -95,6 +95,8 @@ type Consumer struct {
 	lanes     *lanes // nil if the topic is not sequenced
 
 	orderWatch orderWatch
+	// keyErrorLog and keyStallLog pace the log lines of Config.KeyLimit.
+	keyErrorLog, keyStallLog logPace
 
 	batches *batching.Host
 	// isUnbatched is true once a batch handler has run without Config.Batch.
@@ -154,6 +156,9 @@ func New(o Options) (*Consumer, error) {
 	}
 	policy := o.policy()
 	if err := checkSequence(manifest.Topic, policy, o.Config.Sequence); err != nil {
+		return nil, err
+	}
+	if err := checkKeyLimit(manifest.Topic, policy, o.Config.KeyLimit); err != nil {
 		return nil, err
 	}
 	if wait := o.Config.Batch.Wait; wait > policy.MaxUnacked/2 && policy.MaxUnacked > 0 {

@@ -14,6 +14,7 @@ import (
 //
 //	intake.go               the tasks, and their order
 //	intake_inherited.go     reading past the retries that another instance has requeued
+//	intake_keys.go          reading past the messages of a key that has no free slot
 //	intake_window.go        how many deliveries the consumer wants
 //	intake_shed.go          retries that wait without their messages
 //	intake_return.go        when those retries go back to the broker
@@ -48,13 +49,15 @@ type intake struct {
 	// lanes has the messages that wait behind others of their key. It is nil unless the topic is sequenced.
 	lanes *lanes
 
-	// A waiting task (a delivery) is in one of the next five fields, or in suspects.waiting if it may have crashed a
+	// A waiting task (a delivery) is in one of the next six fields, or in suspects.waiting if it may have crashed a
 	// process.
 	//
 	// ready tasks wait only for a worker.
 	ready fifo
 	// inherited tasks wait for a worker too, but let ready tasks overtake them.
 	inherited inheritedTasks
+	// keys has the tasks that wait for a slot of their key.
+	keys keyLimit
 	// postponed retries wait for the end of an outage.
 	postponed heldTasks
 	// held tasks wait for a delay.
@@ -180,6 +183,8 @@ const (
 	turnReady
 	turnInherited
 	turnSuspect
+	// turnKey: the task has waited for a slot of its key.
+	turnKey
 	// turnProbe: a postponed retry tests whether an outage has ended.
 	turnProbe
 	// turnFreeProbe: a postponed last attempt tests that, and keeps waiting if it fails.
@@ -193,6 +198,8 @@ func (in *intake) planNext() (next turn, at time.Time) {
 	switch {
 	case in.paused || in.busy+in.held.blocking >= in.workers:
 		return turnNone, at
+	case in.isKeyTurn():
+		next = turnKey
 	case in.isInheritedTurn():
 		next = turnInherited
 	case in.ready.len() > 0:
@@ -205,7 +212,7 @@ func (in *intake) planNext() (next turn, at time.Time) {
 	// Pick a suspect if it is due, or if no other task can start sooner. But while the prefetch is lowered to 1 to
 	// isolate a suspect, run the other tasks first: no more of them arrive, and a crash would raise their delivery
 	// counts.
-	if s := &in.suspects; len(s.waiting) > 0 && s.running == nil && !s.isYielding() {
+	if s := &in.suspects; len(s.waiting) > 0 && s.running == nil && !s.isYielding() && in.hasSuspectSlot() {
 		isDue := !s.startAt.After(in.lastProgress) && (!in.isResizable || !s.wantsSingleDelivery())
 		if next == turnNone || isDue || s.startAt.Before(at) {
 			next = turnSuspect
@@ -217,6 +224,7 @@ func (in *intake) planNext() (next turn, at time.Time) {
 
 // start returns the task for a free worker, or nil.
 func (in *intake) start(worker int, now time.Time) *task {
+	in.queueByKey(now)
 	next, at := in.planNext()
 	var t *task
 	switch {
@@ -229,17 +237,31 @@ func (in *intake) start(worker int, now time.Time) *task {
 	case next == turnInherited:
 		t = in.inherited.pop()
 		in.inherited.running++
+	case next == turnKey:
+		t = in.keys.pop()
 	case next == turnProbe:
 		t, next = in.popPostponed(now)
-		in.outage.startProbe(now, in.handlerTime)
+		in.outage.paceProbes(now, in.handlerTime)
+		if in.keys.isFull(t) {
+			in.waitForKey(t, next, now)
+			return in.start(worker, now)
+		}
 	default:
-		t = in.suspects.start()
+		t = in.suspects.start(in.keys.isFull)
 	}
 	if t == nil {
 		return nil
 	}
 
-	t.turn = next
+	in.keys.hadLastTurn = next == turnKey
+	in.keys.occupy(t)
+	if next != turnKey { // a task from a key's queue has its turn already, and may be a probe
+		t.turn = next
+	}
+	if t.turn.isProbe() {
+		in.outage.probes++
+	}
+
 	t.startedAt = now
 	t.isInherited = false
 	t.isResumed = false
@@ -257,6 +279,7 @@ func (in *intake) finish(worker int, o *redeliver.Outcome, now time.Time) {
 	in.updateSample(now)
 	t := in.running[worker]
 	in.running[worker], in.busy, in.lastProgress = nil, in.busy-1, now
+	in.keys.release(t)
 	switch {
 	case t == in.suspects.running:
 		in.suspects.endTurn(now)
@@ -296,7 +319,8 @@ func (in *intake) finish(worker int, o *redeliver.Outcome, now time.Time) {
 // followOutage postpones or releases the waiting tasks after the outage's state has changed.
 func (in *intake) followOutage(now time.Time) {
 	if in.outage.state == inOutage {
-		for _, t := range slices.Concat(in.ready.take(in.waitsForOutage), in.inherited.take(in.waitsForOutage)) {
+		waits := in.waitsForOutage
+		for _, t := range slices.Concat(in.ready.take(waits), in.inherited.take(waits), in.keys.take(waits)) {
 			in.postpone(t)
 		}
 		return
@@ -343,7 +367,7 @@ func (in *intake) expediteRetries(before time.Time) {
 
 // take removes the tasks that wait for a worker and match.
 func (in *intake) take(match func(*task) bool) []*task {
-	taken := append(in.ready.take(match), in.inherited.take(match)...)
+	taken := slices.Concat(in.ready.take(match), in.inherited.take(match), in.keys.take(match))
 	for _, x := range in.postponed.take(match) {
 		taken = append(taken, x.task)
 	}
@@ -368,7 +392,7 @@ func (in *intake) takeRetries(match func(*task) bool) endedWaits {
 
 // queued returns the tasks that wait for a worker.
 func (in *intake) queued() []*task {
-	return slices.Concat(in.ready.all(), in.inherited.queue.all(), in.postponed.tasks(), in.suspects.waiting)
+	return slices.Concat(in.ready.all(), in.inherited.queue.all(), in.keys.all(), in.postponed.tasks(), in.suspects.waiting)
 }
 
 // lastDeliveries counts the queued and running tasks that the broker would dead-letter after a requeue.

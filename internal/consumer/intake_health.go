@@ -41,6 +41,10 @@ func (in *intake) reportProblems(now time.Time, maxHeld int, fullRemedy string, 
 			"check whether they hang, and set HandlerTimeout",
 			in.lastProgress.Format(time.RFC3339), in.workers)
 	}
+	if n := in.countHungKeys(now.Add(-stuckLimit)); n > 0 {
+		reportDegraded("no handler has returned for %s for some keys (%d), so their messages wait; "+
+			"check whether they hang, and set HandlerTimeout", stuckLimit, n)
+	}
 	isStuck := func(t *task) bool { return t != nil && now.Sub(t.startedAt) > stuckLimit+in.batchWait }
 	// A hung batch also blocks idle workers, so report it even if not all workers are busy.
 	if in.batchWait > 0 && in.busy < in.workers && slices.ContainsFunc(in.running, isStuck) {
@@ -74,6 +78,10 @@ func (l waitingLimit) String() string {
 
 // describeFull says which limit of waiting messages is reached, and what to do. It returns "" if there is none.
 func (in *intake) describeFull(maxHeld int, remedy string) string {
+	if text := in.describeKeysFull(); text != "" {
+		return text
+	}
+
 	waiting, _ := in.waiting()
 	waiting += in.shed.len()
 	deferred := in.held.deferred

@@ -77,6 +77,9 @@ func (in *intake) recall(t *task, now time.Time) (saved historyRecord) {
 		}
 	}
 
+	if t.Message.Redelivered && !t.wasAttempted {
+		in.keys.away--
+	}
 	in.noteWave(t, in.applyAbsence(t, now), now)
 	in.suspects.classify(t, &in.outage)
 	in.noteArrival(t)

@@ -231,9 +231,8 @@ func (u *outage) enter() {
 // mayProbe reports whether another retry may run. Probes may hang, so half of the workers are kept for new messages.
 func (u *outage) mayProbe() bool { return u.probes < max(1, u.workers/2) }
 
-// startProbe notes the start of a retry. The next probe waits until this probe ends or seems to hang.
-func (u *outage) startProbe(now time.Time, handlerTime time.Duration) {
-	u.probes++
+// paceProbes notes that a retry has its turn. The next probe waits until this probe ends or seems to hang.
+func (u *outage) paceProbes(now time.Time, handlerTime time.Duration) {
 	u.trials = max(0, u.trials-1)
 	u.nextProbeAt = now.Add(max(u.MaxPause, redeliver.DefaultOutageMaxPause) + 3*handlerTime)
 }

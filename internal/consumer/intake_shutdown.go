@@ -12,7 +12,7 @@ func (in *intake) stop(now time.Time, finishIn, cancelIn time.Duration) {
 		in.finishBy = in.cancelAt
 	}
 
-	for _, t := range slices.Concat(in.inherited.queue.all(), in.postponed.tasks(), in.suspects.waiting) {
+	for _, t := range slices.Concat(in.inherited.queue.all(), in.takeForShutdown(), in.postponed.tasks(), in.suspects.waiting) {
 		in.ready.push(t)
 	}
 	in.inherited = inheritedTasks{}
@@ -23,10 +23,10 @@ func (in *intake) stop(now time.Time, finishIn, cancelIn time.Duration) {
 
 // runsInShutdown reports whether a shutdown handles a task instead of requeuing it.
 func (in *intake) runsInShutdown(t *task, now time.Time) bool {
-	if t.wasDeclined {
+	if t.wasDeclined || t.waitsForKey {
 		return false
 	}
-	if t.IsWornOut || t.retries() >= in.lastRetryCount || in.runsBeforeHandover(t, now) {
+	if in.isLastDelivery(t) || in.runsBeforeHandover(t, now) {
 		return true
 	}
 	expectedTime := max(0, in.handlerTime-in.batchWait)
@@ -42,9 +42,16 @@ func (in *intake) runsInShutdown(t *task, now time.Time) bool {
 		!in.paused && in.rateLimit.rate == 0 && !in.suspects.isolates(t)
 }
 
-// popForShutdown removes and returns a ready task that may still run during a shutdown, or nil.
+// isLastDelivery reports whether the broker would dead-letter or drop a task's message after a requeue.
+func (in *intake) isLastDelivery(t *task) bool {
+	return t.IsWornOut || t.retries() >= in.lastRetryCount
+}
+
+// popForShutdown removes and returns a ready task that may still run during a shutdown, or nil. A last delivery runs
+// even beyond its key's limit.
 func (in *intake) popForShutdown(now time.Time) *task {
-	if !in.ready.promote(func(t *task) bool { return in.runsInShutdown(t, now) }) {
+	mayStart := func(t *task) bool { return in.runsInShutdown(t, now) && (!in.keys.isFull(t) || in.isLastDelivery(t)) }
+	if !in.ready.promote(mayStart) {
 		return nil
 	}
 	t := in.ready.pop()

@@ -23,7 +23,8 @@ const outageSlackIdle = 10 * time.Second
 func (in *intake) waitingSlack(held int) int {
 	byBytes := bufferBytes / max(1, in.bodySize, in.boost.arrivalSize)
 	slack := min(held/outageSlackDivisor, maxOutageSlack, byBytes)
-	if in.wave.isArriving() {
+	areKeysArriving := in.isReadingPastKeys() && !in.keys.joinedAt.IsZero()
+	if in.wave.isArriving() || areKeysArriving {
 		return floorPowerOfTwo(slack)
 	}
 

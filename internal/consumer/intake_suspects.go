@@ -134,13 +134,20 @@ func (in *intake) endExpiredYield(now time.Time) {
 	}
 }
 
+// hasSuspectSlot reports whether the key of a waiting suspect has a free slot.
+func (in *intake) hasSuspectSlot() bool {
+	return slices.ContainsFunc(in.suspects.waiting, func(t *task) bool { return !in.keys.isFull(t) })
+}
+
 // start takes the next suspect. The order of any two suspects is reversed each time that they are redelivered, so a
 // harmless message runs before the crashing message after at most two crashes. Among suspects that are not isolated,
-// the message that is closest to the delivery limit goes first.
-func (s *suspects) start() *task {
+// the message that is closest to the delivery limit goes first. It passes over those whose keys have no free slot.
+func (s *suspects) start(isKeyFull func(*task) bool) *task {
+	candidates := slices.DeleteFunc(slices.Clone(s.waiting), isKeyFull)
+
 	// The rank is the message's key, with all bits inverted if its delivery count is odd.
 	rank := func(t *task) uint64 { return t.key() ^ -uint64(t.Count&1) } //nolint:gosec // 0 or 1
-	s.running = slices.MinFunc(s.waiting, func(a, b *task) int {
+	s.running = slices.MinFunc(candidates, func(a, b *task) int {
 		if a.Count != b.Count && !s.isolates(a) && !s.isolates(b) {
 			return cmp.Compare(b.Count, a.Count)
 		}

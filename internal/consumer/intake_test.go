@@ -163,7 +163,7 @@ func TestSuspectsTakeTurnsToGoFirst(t *testing.T) {
 		for id, count := range map[string]int64{"a": countA, "b": countB} {
 			s.waiting = append(s.waiting, &task{Delivery: Delivery{Message: message(id), Count: count}, isSuspect: true})
 		}
-		return s.start().Message.ID
+		return s.start(new(keyQueues).isFull).Message.ID
 	}
 	for _, offset := range []int64{0, 1} {
 		if first(13, 13+offset) == first(14, 14+offset) {

@@ -138,6 +138,9 @@ func (in *intake) window() Window {
 // worker takes a retry rather than wait for a delivery. So if retries are slow, a new message must already be
 // prefetched when the worker becomes idle.
 func (in *intake) overtakingCapacity() int {
+	if in.isReadingPastKeys() {
+		return in.keyReadAhead()
+	}
 	if in.isReadingAhead() {
 		return in.workers
 	}
@@ -151,8 +154,8 @@ func (in *intake) overtakingCapacity() int {
 
 // waiting counts the messages that others may overtake, and the bytes of their bodies.
 func (in *intake) waiting() (n, bytes int) {
-	n = in.held.len() + in.inherited.len()
-	bytes = in.held.bytes + in.inherited.bytes
+	n = in.held.len() + in.inherited.len() + in.keys.count - in.keys.blocking
+	bytes = in.held.bytes + in.inherited.bytes + in.keys.bytes
 	// Include postponed tasks, so that the window grows and new messages overtake them. On a topic without retries, new
 	// messages would be postponed too.
 	if in.policy.MaxRetries > 0 {
@@ -193,15 +196,18 @@ func (in *intake) waitingCapacity() (held, spare int) {
 	total := n + in.shed.len()
 	bytes := bodyBytes + in.shed.bytes
 
+	// The messages that wait for their keys have reached no handler, which would measure them.
+	bodySize := max(in.bodySize, in.keys.bytes/max(1, in.keys.count))
+
 	held = min(n, redeliver.DefaultMaxWaiting) + in.shed.len()
 	held = min(held, redeliver.DefaultMaxRetrying, fitting(total, bytes, MaxWaitingBytes))
-	spare = min(redeliver.DefaultMaxWaiting-n, (MaxWaitingBytes-bytes)/max(1, in.bodySize))
+	spare = min(redeliver.DefaultMaxWaiting-n, (MaxWaitingBytes-bytes)/max(1, bodySize))
 
 	if a := in.allowance; a.isShared {
 		memory := in.waitingMemory(n, bodyBytes)
 		held = min(held, fitting(total, memory, a.waiting))
 		// Round down, so that the window does not follow every change of another topic.
-		spare = min(spare, floorPowerOfTwo(max(0, a.total-memory)/(taskBytes+in.bodySize)))
+		spare = min(spare, floorPowerOfTwo(max(0, a.total-memory)/(taskBytes+bodySize)))
 	}
 	return held, max(0, spare)
 }

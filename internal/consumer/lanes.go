@@ -49,14 +49,14 @@ func newLanes(s *redeliver.Sequence) *lanes {
 	return &lanes{key: s.Key, failAll: s.OnFailure == redeliver.FailAll, lanes: make(map[string]*lane)}
 }
 
-// keyOf calls the application's key function. A panic becomes an error, because one message must not end the process.
-func (l *lanes) keyOf(m *redeliver.Message) (key string, err error) {
+// callKey calls the application's key function. A panic becomes an error, because one message must not end the process.
+func callKey(keyOf func(*redeliver.Message) string, stored *redeliver.Message) (key string, err error) {
 	defer func() {
 		if value := recover(); value != nil {
 			err = fmt.Errorf("the key function panicked: %v", value)
 		}
 	}()
-	return l.key(m), nil
+	return keyOf(restored(stored)), nil
 }
 
 // enter puts a task in its key's lane. It returns true when the task may go on

@@ -16,7 +16,7 @@ func (c *Consumer) releaseForMigrations(s *session) {
 	}
 	hasWaiting := func() bool {
 		load := c.scheduler.load()
-		return load.held+load.queued > 0
+		return load.held+load.queued+load.limited > 0
 	}
 	for watcher.AwaitMigration(s.lifetime, hasWaiting) {
 		c.log.Info("the queue is being migrated: requeuing the waiting messages", "session", s.number)

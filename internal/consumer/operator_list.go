@@ -57,7 +57,8 @@ func compareHandles(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b))
 func (c *Consumer) describeQueue() retrying.Queue {
 	departures, unrecorded := c.failures.waiting(c.clock.Now())
 	load := c.scheduler.load()
-	unsettled := load.held + load.queued + load.busy + c.waitingInLanes() + unrecorded + c.failures.countDeferred()
+	unsettled := load.held + load.queued + load.limited + load.busy + c.waitingInLanes()
+	unsettled += unrecorded + c.failures.countDeferred()
 	for i := range departures {
 		if departures[i].holdQueue == "" {
 			unsettled++

@@ -21,6 +21,8 @@ type scheduler struct {
 	// onSurplus requeues a task that exceeds the window. It is nil with a test's fake clock, because the test would see
 	// the timer of [scheduler.review].
 	onSurplus func(*task)
+	// onKeyBacklog follows each review while tasks wait for their keys.
+	onKeyBacklog func()
 	// takesTurns is [Options].TakesTurns.
 	takesTurns bool
 	// sharedPolicy is the intake's policy, for readers without the lock.
@@ -78,9 +80,11 @@ func (c *Consumer) newScheduler(o Options, p *Policy) *scheduler {
 		noPrefetch: c.cfg.NoPrefetch, noBuffer: c.cfg.NoPrefetch || p.Strategy == topology.BrokerDelayed,
 		outage:    outage{Outage: c.cfg.Outage, workers: workers, failedKeys: map[uint64]struct{}{}},
 		suspects:  suspects{singleDelivery: resizable},
+		keys:      keyLimit{keyQueues: keyQueues{limit: c.cfg.KeyLimit.Workers, byKey: map[string]*keyQueue{}}},
 		rateLimit: pacer{rate: c.cfg.RateLimit},
 	}}
 	q.usePolicy(p)
+	q.onKeyBacklog = c.noteKeyStall
 	if o.Clock == nil || o.TakesTurns {
 		q.onSurplus = func(t *task) { c.requeue(t, errSurplus, 0) }
 	}
@@ -97,6 +101,7 @@ func (q *scheduler) lock() time.Time {
 
 // unlock ends a transition: it updates the timer and the window, wakes a worker if needed, and releases q.mu.
 func (q *scheduler) unlock(now time.Time) {
+	q.in.queueByKey(now)
 	q.setTimer(now)
 	resize := false
 	if q.in.isResizable && q.started && !q.in.stopping {
@@ -129,7 +134,7 @@ func (q *scheduler) wakeAndUnlock(now time.Time) {
 
 // isSteady reports whether tasks can be added and started without a change of the next event or the window.
 func (q *scheduler) isSteady() bool {
-	return q.in.startsImmediately() && !q.in.suspects.singleDelivery && !q.in.isReadingAhead()
+	return q.in.startsImmediately() && !q.in.suspects.singleDelivery && !q.in.isReadingAhead() && q.in.keys.limit == 0
 }
 
 func (q *scheduler) mayStart(now time.Time) bool {
@@ -272,7 +277,7 @@ func (q *scheduler) scheduleReview() {
 	mayShrink := q.in.isAdaptive && q.in.buffer != (prefetchBuffer{}) || q.in.wave.isArriving()
 	mayGrow := q.in.allowance.isShared && q.in.isFull()
 	mayRequeue := q.in.mayOffer() || q.in.surplus() > 0
-	q.isReviewScheduled = mayShrink || mayGrow || mayRequeue || q.in.keepsSharedMemory()
+	q.isReviewScheduled = mayShrink || mayGrow || mayRequeue || q.in.keys.count > 0 || q.in.keepsSharedMemory()
 	if q.isReviewScheduled {
 		q.clock.AfterFunc(reviewInterval, q.review)
 	}
@@ -286,14 +291,20 @@ func (q *scheduler) review() {
 	var offer endedWaits
 	now := q.lock()
 	q.isReviewScheduled = false
+	hasKeyBacklog := q.in.keys.count > 0 && !q.in.stopping && !q.in.paused
 	if !q.in.stopping {
 		q.in.decayBuffer(now)
 		q.in.shedForOthers()
 		q.in.wave.endIfQuiet(now)
 		surplus = q.in.takeSurplus(now)
+		q.in.endKeyArrivals(now)
 		offer = q.in.takeOffer(now)
+		offer.whole = append(offer.whole, q.in.takeKeyOffer(now)...)
 	}
 	q.unlock(now)
+	if hasKeyBacklog {
+		q.onKeyBacklog()
+	}
 	for _, t := range surplus {
 		q.onSurplus(t)
 	}

@@ -14,6 +14,8 @@ type load struct {
 	held, deferred, blocking, queued, postponed, busy int
 	// inherited counts the inherited tasks, with or without their messages.
 	inherited int
+	// limited counts the tasks that wait for a slot of their key. They are not part of queued.
+	limited int
 	// bodySize is the recent average.
 	bodySize    int
 	shedBytes   int
@@ -29,6 +31,7 @@ func (q *scheduler) load() load {
 		postponed: postponed, shedBytes: q.in.shed.bodyBytes,
 		queued: q.in.ready.len() + postponed + len(q.in.suspects.waiting), busy: q.in.busy,
 		bodySize: q.in.bodySize, runsSuspect: q.in.suspects.running != nil, inherited: q.in.inheritedCount(),
+		limited: q.in.keys.count,
 	}
 }
 
@@ -80,6 +83,24 @@ func (q *scheduler) describeFull(maxHeld int, remedy string) (string, error) {
 	return q.in.describeFull(maxHeld, remedy), q.in.outage.lastError
 }
 
+// describeKeyStall is [intake.describeKeyStall]. It also reports whether the consumer is full.
+func (q *scheduler) describeKeyStall() (text string, isFull bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	text = q.in.describeKeyStall()
+	return text, text != "" && q.in.isFull()
+}
+
+// longestKeyQueue returns the key for which most tasks wait, and their number.
+func (q *scheduler) longestKeyQueue() (key string, waiting int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if queues := q.in.keys.longestFirst(); len(queues) > 0 {
+		return queues[0].key, queues[0].len()
+	}
+	return "", 0
+}
+
 // stranded lists the messages that workers handle or settle.
 func (q *scheduler) stranded() (list []redeliver.Stranded) {
 	q.mu.Lock()
@@ -106,7 +127,8 @@ func (q *scheduler) eachTask(visit func(t *task, place retrying.Place, dueAt tim
 	for _, x := range q.in.postponed.heap {
 		visit(x.task, retrying.Postponed, x.due)
 	}
-	for _, t := range slices.Concat(q.in.ready.all(), q.in.inherited.queue.all(), q.in.suspects.waiting, q.in.running) {
+	due := slices.Concat(q.in.ready.all(), q.in.inherited.queue.all(), q.in.keys.all(), q.in.suspects.waiting)
+	for _, t := range append(due, q.in.running...) {
 		if t != nil {
 			visit(t, retrying.Due, t.queuedAt)
 		}

@@ -140,6 +140,9 @@ func (c *Consumer) prepare(t *task) (isPlain bool) {
 	c.counters.delivered.Add(1)
 	c.completeMessage(&t.Message)
 	t.setRetries(c.policy().RetryCount(&t.Delivery))
+	if c.cfg.KeyLimit.Key != nil {
+		t.limitKey = c.limitKeyOf(t)
+	}
 	hasDueHeader := c.policy().republishes() && t.Message.Headers[topology.HeaderNotBefore] != nil
 	return !t.Message.Redelivered && t.retries() == 0 && c.lanes == nil && !hasDueHeader && !t.IsForOthers
 }
@@ -184,7 +187,7 @@ func (c *Consumer) admit(t *task) {
 		return
 	}
 	if c.lanes != nil {
-		key, err := c.lanes.keyOf(restored(&t.Message))
+		key, err := callKey(c.lanes.key, &t.Message)
 		if err != nil {
 			c.log.Error("cannot determine the key of a sequenced message: it is dead-lettered", messageAttrs(t, "error", err)...)
 			c.begin(t, c.policy().finalAction(CauseRejected, fmt.Errorf("%w: %w", errNoKey, err)), noLimit)
@@ -296,7 +299,13 @@ func (c *Consumer) requeueLate(s *session) {
 	}
 	c.scheduler.endLateWaits(isLate)
 	lateTasks := c.scheduler.removeLate(isLate)
-	if slices.ContainsFunc(lateTasks, func(t *task) bool { return !t.waitedForOutage() && !t.isInherited }) {
+	waitedForKey := slices.ContainsFunc(lateTasks, func(t *task) bool { return t.turn == turnKey })
+	if waitedForKey && c.policy().countsHandBack(s.Session) {
+		c.log.Warn("requeued messages that waited for their keys until the broker's consumer timeout was near, which "+
+			"costs each a retry; allow more workers for each key, or raise the consumer timeout", "messages", len(lateTasks))
+	}
+	isUnexpected := func(t *task) bool { return !t.waitedForOutage() && !t.isInherited && t.turn != turnKey }
+	if slices.ContainsFunc(lateTasks, isUnexpected) {
 		c.log.Warn("requeued messages that waited for a worker until the broker's consumer timeout was near; "+
 			"handle them faster, or lower Prefetch",
 			"messages", len(lateTasks), "workers", c.cfg.Workers, "prefetch", c.cfg.Prefetch)

@@ -35,8 +35,9 @@ func (c *Consumer) Stats() redeliver.Stats {
 		HeldFull: n.heldFull.Load(), HandedBack: n.handedBack.Load(), Dropped: n.dropped.Load(),
 		SessionsLost: n.sessionsLost.Load(), Reconnects: n.reconnects.Load(),
 		Held: load.held - load.blocking + load.postponed, Running: load.busy + load.blocking,
-		Prefetched: load.queued - load.postponed, Waiting: c.waitingInLanes(), LastDeliveries: c.scheduler.lastDeliveries(),
-		InFlight: m.InFlight, LeasesLost: m.LeasesLost, Throttled: m.Throttled, RequestsFailed: m.RequestsFailed,
+		Prefetched: load.queued - load.postponed, Waiting: c.waitingInLanes() + load.limited,
+		LastDeliveries: c.scheduler.lastDeliveries(),
+		InFlight:       m.InFlight, LeasesLost: m.LeasesLost, Throttled: m.Throttled, RequestsFailed: m.RequestsFailed,
 	}
 }
 

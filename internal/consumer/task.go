@@ -43,6 +43,10 @@ type task struct {
 	// lane queues the tasks that share this task's ordering key. It is nil unless the topic is sequenced (ordered by
 	// key).
 	lane *lane
+	// limitKey is the task's key under Config.KeyLimit, or "" if nothing limits it. waitsForKey is true while it is in
+	// that key's queue, and blocksReading if the window does not grow for it there. These two belong to the intake.
+	limitKey                   string
+	waitsForKey, blocksReading bool
 	// handovers is the delivery count of a message that came back as the first of its key, and so may have failed in
 	// each earlier session. maxShown is the highest retry count that this raises it to.
 	handovers, maxShown int

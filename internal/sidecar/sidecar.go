@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,6 +69,7 @@ type Config struct {
 	Secret           secret.Source
 	RejectOn, ParkOn []int
 	OrderingHeader   string
+	KeyHeader        string
 	ContentType      string
 	// Timeout bounds a request. ReleaseAfter is how long the consumer stays open while the application is down; 0 is
 	// forever. Closing the consumer releases its messages to other replicas.
@@ -134,6 +136,9 @@ func newSidecar(m topology.Manifest, cfg Config, app *application) (*Sidecar, er
 	if err == nil {
 		s.querySecrets = strings.FieldsFunc(s.url.RawQuery, func(r rune) bool { return r == '&' })
 	}
+	if cfg.KeyHeader != "" {
+		s.cfg.Consumer.KeyLimit.Key = keyFromHeader(cfg.KeyHeader)
+	}
 	switch {
 	case s.policy.Load().Sequenced && s.policy.Load().NativeOrderKey:
 		s.orderingKey = redeliver.KeyFromRoutingKey
@@ -174,7 +179,7 @@ func (s *Sidecar) validate() error {
 	case cfg.AllowMissingID && cfg.RequireID:
 		return errors.New("--allow-missing-id contradicts --require-request-id: remove one")
 	}
-	return checkFinalStatuses(cfg.RejectOn, cfg.ParkOn)
+	return cmp.Or(s.checkKeyLimit(), checkFinalStatuses(cfg.RejectOn, cfg.ParkOn))
 }
 
 // Run consumes while the application is ready. It returns nil only if ctx has ended and no message was left unfinished.

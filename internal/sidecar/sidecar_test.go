@@ -79,6 +79,9 @@ func TestBadSettingsAreRefused(t *testing.T) {
 		{"not one line", func(c *Config) { c.Headers = []Header{{Name: "Key", Value: "hunter2\r\nHost: other"}} }},
 		{"set for each message", func(c *Config) { c.Headers = []Header{{Name: "redeliver-attempt", Value: "1"}} }},
 		{"--workers is 0", func(c *Config) { c.Consumer.Workers = 0 }},
+		{"add --workers-per-key", func(c *Config) { c.KeyHeader = "customer" }},
+		{"add --key-header", func(c *Config) { c.Consumer.KeyLimit.Workers = 1 }},
+		{"--workers-per-key is 99", func(c *Config) { c.KeyHeader, c.Consumer.KeyLimit.Workers = "customer", 99 }},
 		{"--ordering-header has no effect", func(c *Config) { c.OrderingHeader = "customer" }},
 	} {
 		_, err := configured(t, c.change)

@@ -437,6 +437,9 @@ func TestOpenRefuses(t *testing.T) {
 			"manifest":   func(c *sqslambda.Config) { c.Manifest = redeliver.Manifest{} },
 			"no handler": func(c *sqslambda.Config) { c.Handler = nil },
 			"RateLimit":  func(c *sqslambda.Config) { c.Consumer.RateLimit = 1 },
+			"KeyLimit": func(c *sqslambda.Config) {
+				c.Consumer.KeyLimit = redeliver.KeyLimit{Key: redeliver.KeyFromRoutingKey, Workers: 1}
+			},
 			"FailAll": func(c *sqslambda.Config) {
 				c.Consumer.Sequence = &redeliver.Sequence{OnFailure: redeliver.FailAll}
 			},

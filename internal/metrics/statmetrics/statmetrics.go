@@ -140,7 +140,7 @@ var Gauges = []Metric[int]{
 	},
 	{
 		"redeliver.waiting", Message,
-		"Messages of a sequenced topic currently waiting behind another with the same key.",
+		"Messages currently waiting behind others with the same key: on a sequenced topic, or under a key limit.",
 		func(s *redeliver.Stats) int { return s.Waiting },
 	},
 	{

@@ -117,6 +117,9 @@ type process struct {
 	hasExited bool
 
 	runningCalls int
+	// runningByKind counts the calls of each key under a key limit, and keyFreeSince is when it last got a free slot.
+	runningByKind map[Kind]int
+	keyFreeSince  map[Kind]time.Duration
 	// freeSince is the time since which the process has had a free worker. isDraining is true during its shutdown.
 	freeSince  time.Duration
 	isDraining bool
@@ -142,7 +145,12 @@ func (r *run) supervise(index int) {
 	for r.ctx.Err() == nil {
 		ctx, stop := context.WithCancel(r.ctx)
 		p := &process{run: r, stop: stop, exited: make(chan struct{})}
+		p.runningByKind = map[Kind]int{}
+		p.keyFreeSince = map[Kind]time.Duration{}
 		cfg := redeliver.Config{Logger: slog.New(slog.DiscardHandler), OnEvent: r.onEvent}
+		if r.WorkersPerKey > 0 {
+			cfg.KeyLimit = redeliver.KeyLimit{Key: redeliver.KeyFromHeader(keyHeader), Workers: r.WorkersPerKey}
+		}
 		instance, err := r.broker.Open(ctx, cfg, p)
 		if err == nil {
 			r.mu.Lock()

@@ -181,7 +181,7 @@ func (r *run) judgeBounds(messages, active, bytes int) {
 	areAllSlow := !slices.ContainsFunc(r.Bursts, func(b Burst) bool {
 		return b.Kind != Healthy || b.HandlerTime < slowHandlerTime
 	})
-	if areAllSlow && r.outageEnd == 0 && !r.Topic.Sequenced && active > 2*redeliver.DefaultWorkers {
+	if areAllSlow && r.outageEnd == 0 && !r.Topic.Sequenced && r.WorkersPerKey == 0 && active > 2*redeliver.DefaultWorkers {
 		r.recordViolation("C2", "a consumer prefetches for slow handlers", "it has %d messages", active)
 	}
 }
@@ -202,7 +202,9 @@ func (r *run) judge() {
 	for _, e := range r.earlyCalls {
 		r.judgeEarly(e)
 	}
-	r.judgeFlow()
+	if r.WorkersPerKey == 0 {
+		r.judgeFlow()
+	}
 	r.judgeCrashesOverLimit()
 }
 

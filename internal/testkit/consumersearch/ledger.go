@@ -71,6 +71,9 @@ func (r *run) publish(b Burst) error {
 		r.entries, r.byID[e.id] = append(r.entries, e), e
 		messages[i] = redeliver.Message{ID: e.id, Body: body, Headers: map[string]any{idHeader: e.id}}
 		e.dueAt = e.publishedAt
+		if r.WorkersPerKey > 0 {
+			messages[i].Headers[keyHeader] = string(b.Kind)
+		}
 		if r.Topic.Sequenced {
 			messages[i].RoutingKey = cmp.Or(b.Key, e.id)
 		}
@@ -119,6 +122,10 @@ func (p *process) Handle(ctx context.Context, m *redeliver.Message) redeliver.Ou
 		p.freeSince = r.now()
 	}
 	p.runningCalls--
+	if p.runningByKind[e.Kind] == r.WorkersPerKey {
+		p.keyFreeSince[e.Kind] = r.now()
+	}
+	p.runningByKind[e.Kind]--
 	p.lastActivity, e.lastCallEnd, e.minWait = r.now(), r.now(), 0
 	e.callEnds = append(e.callEnds, e.lastCallEnd)
 	if !errors.Is(interruptErr, context.Canceled) {
@@ -190,6 +197,10 @@ func (p *process) beginCall(m *redeliver.Message) (*entry, time.Duration) {
 	p.runningCalls++
 	if p.runningCalls > redeliver.DefaultWorkers {
 		r.recordViolation("C5", "more handlers ran than there are workers", "%d", p.runningCalls)
+	}
+	p.runningByKind[e.Kind]++
+	if n := p.runningByKind[e.Kind]; r.WorkersPerKey > 0 && n > r.WorkersPerKey && !p.isDraining && r.ctx.Err() == nil {
+		r.recordViolation("C5", "more handlers ran than a key has workers", "%d for %s", n, e.Kind)
 	}
 	if e.isAcked && r.hasOnlyCleanExits() {
 		r.recordViolation("C8", "an acked message was repeated", "%s", e.id)

@@ -57,7 +57,7 @@ func (r *run) judgeIdle(p *process) {
 	}
 	isAnyRecovering := slices.ContainsFunc(r.processes, func(p *process) bool { return p != nil && p.acksOwed > 0 })
 	for _, e := range r.entries {
-		if e.dueAt > r.now() || r.deadLetterIDs[e.id] || e.Key != "" || r.mayWait(e) {
+		if e.dueAt > r.now() || r.deadLetterIDs[e.id] || e.Key != "" || r.mayWait(e) || r.mayWaitForKey(p, e) {
 			continue
 		}
 		limit := maxStartDelay + r.slack/4
@@ -65,7 +65,7 @@ func (r *run) judgeIdle(p *process) {
 		if isInOutage && (e.calls > 0 || r.shutdowns > 0 || r.maxRetries() == 0) {
 			limit += r.outageDelayOf(e)
 		}
-		if waited := r.now() - max(e.dueAt, p.freeSince); waited > limit {
+		if waited := r.now() - max(e.dueAt, p.freeSince, p.keyFreeSince[e.Kind]); waited > limit {
 			r.recordViolation("C7", "a due message waited beside a free worker", "%s waited %s after %d calls",
 				e.id, waited, e.calls)
 			return
@@ -168,4 +168,13 @@ func (r *run) strayAcks() (n int) {
 		}
 	}
 	return n
+}
+
+// mayWaitForKey reports whether a limit for each key may keep a message from a process. Another instance may have read
+// ahead to it, and a consumer stops reading ahead if a shutdown would cost one of the last retries.
+func (r *run) mayWaitForKey(p *process, e *entry) bool {
+	if r.WorkersPerKey == 0 {
+		return false
+	}
+	return p.runningByKind[e.Kind] >= r.WorkersPerKey || r.Instances > 1 || r.broker.Counts().Shutdowns > 0
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/redelivertest"
 )
 
 // Consumer is a consumer of any broker.
@@ -48,22 +49,36 @@ func RunOnRealBroker(t *testing.T, broker string, provision func(*testing.T, Sce
 		t.Run("seed="+strconv.Itoa(seed), func(t *testing.T) {
 			t.Parallel()
 			s := Generator(Real(), broker, version...).Example(seed)
-			b := &realBroker{Topic: provision(t, s), counts: CountsOf(s), t: t}
-			if s.RoundTrip > 0 {
-				b.relay = tcpproxy.Delay(s.RoundTrip)
-			}
-
-			deadConsumer, err := b.HandleDead(t.Context(), redeliver.Config{Logger: slog.New(slog.DiscardHandler)}, b.collect)
-			if err != nil {
-				t.Fatal(err)
-			}
-			go func() { _ = deadConsumer.Run(t.Context()) }()
-			defer deadConsumer.Close()
+			b := newRealBroker(t, s, provision(t, s))
 			if violations := play(s, b, false).violations; len(violations) > 0 {
 				t.Error(Describe(s, violations))
 			}
 		})
 	}
+
+	t.Run("key limit", func(t *testing.T) {
+		t.Parallel()
+		topic := redelivertest.Topic{Broker: broker, MaxRetries: topology.DefaultMaxRetries, Delays: Real().Tiers}
+		s := Scenario{Topic: topic}
+		checkKeyDeploy(t, newRealBroker(t, s, provision(t, s)))
+	})
+}
+
+// newRealBroker collects a topic's dead letters until the test ends.
+func newRealBroker(t *testing.T, s Scenario, topic Topic) *realBroker {
+	t.Helper()
+	b := &realBroker{Topic: topic, counts: CountsOf(s), t: t}
+	if s.RoundTrip > 0 {
+		b.relay = tcpproxy.Delay(s.RoundTrip)
+	}
+
+	deadConsumer, err := b.HandleDead(t.Context(), redeliver.Config{Logger: slog.New(slog.DiscardHandler)}, b.collect)
+	if err != nil {
+		t.Fatal(err)
+	}
+	go func() { _ = deadConsumer.Run(t.Context()) }()
+	t.Cleanup(func() { _ = deadConsumer.Close() })
+	return b
 }
 
 type realBroker struct {

@@ -11,7 +11,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redelivertest"
 )
 
-// Scenario is a topic, its messages, and the faults that hit its consumers. Consumers have the default settings.
+// Scenario is a topic, its messages, and the faults that hit its consumers. Consumers have the default settings,
+// apart from WorkersPerKey.
 type Scenario struct {
 	// Version is the RabbitMQ version. It is empty for other brokers.
 	Version   string
@@ -25,6 +26,8 @@ type Scenario struct {
 	DeliveryLimit int64
 	// RoundTrip is the distance between the consumers and the broker.
 	RoundTrip time.Duration
+	// WorkersPerKey, if set, limits the calls for each kind of message.
+	WorkersPerKey int
 }
 
 // Kind selects the handler's behaviour for a message.

@@ -96,6 +96,9 @@ func Describe(s Scenario, violations map[string]string) string {
 	fmt.Fprintf(&text, "%s %s %s %s %s, max_retries %d, %d instances\n",
 		topic.Broker, s.Version, topic.QueueType, topic.Strategy, topic.DeadLetterVia, s.maxRetries(), s.Instances)
 	fmt.Fprintf(&text, "scaled at %s, sequenced: %t, round trip %s\n", s.ScaleAt, topic.Sequenced, s.RoundTrip)
+	if s.WorkersPerKey > 0 {
+		fmt.Fprintf(&text, "%d workers for each key\n", s.WorkersPerKey)
+	}
 	for _, b := range s.Bursts {
 		fmt.Fprintf(&text, "%+v\n", b)
 	}
