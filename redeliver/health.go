@@ -35,7 +35,7 @@ type Health struct {
 	Since time.Time `json:"since,omitzero"`
 	// Policy is the digest of the manifest in use: see [Manifest.Policy]. A group of several topics has none.
 	Policy string `json:"policy,omitempty"`
-	// Paused is true if that manifest pauses the consumer. The status is then degraded.
+	// Paused is true if that manifest or an operator pauses the consumer. The status is then degraded.
 	Paused bool `json:"paused,omitempty"`
 	// Parts are the consumers that a group or a sharded topic is made of; empty for a single one.
 	Parts []Health `json:"parts,omitempty"`

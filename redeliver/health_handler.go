@@ -15,10 +15,11 @@ import (
 //   - /readyz returns 503 if any part is down, and otherwise 200. The body is the combined [Health] as JSON.
 //   - /livez always returns 200, because a restart would not bring the broker back.
 //   - /retries counts the messages that have failed and have retries left, for "redeliver retries".
+//   - /pause says who has paused the consumers, for "redeliver pause" and "redeliver resume".
 //
 // The answers name queues, but have no error and no message id. A request with [Config].ActionToken as its bearer token
-// gets more: /readyz adds the errors of [Health], and /retries lists the messages, or retries or dead-letters them. To
-// answer probes before the parts are open, use [HealthProbes].
+// gets more: /readyz adds the errors of [Health], /retries lists the messages, or retries or dead-letters them, and
+// /pause pauses or resumes consumers. To answer probes before the parts are open, use [HealthProbes].
 func HealthHandler(parts ...HealthReporter) http.Handler {
 	parts = slices.Clone(parts)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -35,6 +36,8 @@ func HealthHandler(parts ...HealthReporter) http.Handler {
 			_ = json.NewEncoder(w).Encode(readinessFor(r, health, parts)) // it fails only if the client has gone
 		case retrying.Path:
 			retrying.Serve(w, r, retrying.SourcesOf(parts...))
+		case retrying.PausePath:
+			retrying.ServePause(w, r, retrying.SourcesOf(parts...))
 		default:
 			http.Error(w, "no such probe; use /readyz or /livez", http.StatusNotFound)
 		}

@@ -18,7 +18,7 @@ import (
 //	...
 //	probes.Set(consumer)
 //
-// Until Set is called, /livez returns 200, and /readyz and /retries return 503.
+// Until Set is called, /livez returns 200, and /readyz, /retries and /pause return 503.
 type HealthProbes struct {
 	handler atomic.Pointer[http.Handler]
 }
@@ -34,7 +34,7 @@ func (p *HealthProbes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch handler := p.handler.Load(); {
 	case handler != nil:
 		(*handler).ServeHTTP(w, r)
-	case path.Base(r.URL.Path) == retrying.Path:
+	case path.Base(r.URL.Path) == retrying.Path, path.Base(r.URL.Path) == retrying.PausePath:
 		retrying.ServeUnavailable(w, errStarting)
 	default:
 		HealthHandler(starting{}).ServeHTTP(w, r)

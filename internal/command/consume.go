@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/secret"
+	"github.com/redeliver/terraform-provider-redeliver/internal/follow"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sidecar"
 	"github.com/redeliver/terraform-provider-redeliver/internal/sidecar/sidecarbrokers"
@@ -50,7 +51,7 @@ func (a *app) consumeCommand() *cobra.Command {
 		Consumer: redeliver.Config{DrainTimeout: redeliver.DefaultDrainTimeout, WaitForBroker: time.Minute},
 	}
 	var listen, secretFile string
-	var follow bool
+	var followsFiles bool
 	var headers headerFlags
 	cmd := &cobra.Command{
 		Use: "consume MANIFEST... --url URL", Short: "Post a topic's messages to an application over HTTP, with retries",
@@ -79,7 +80,7 @@ func (a *app) consumeCommand() *cobra.Command {
 			if cfg.Consumer.ActionToken, err = actionToken(cmd); err != nil {
 				return err
 			}
-			return a.consume(cmd.Context(), args, cfg, listen, follow)
+			return a.consume(cmd.Context(), args, cfg, listen, followModeOf(followsFiles, cmd.Flags().Changed("follow")))
 		},
 	}
 	f, c := cmd.Flags(), &cfg.Consumer
@@ -120,17 +121,18 @@ func (a *app) consumeCommand() *cobra.Command {
 	f.Var((*durationFlag)(&cfg.ReleaseAfter), "release-after",
 		"leave messages to other instances once the application has been down this long; 0s keeps them")
 	f.Var((*durationFlag)(&c.WaitForBroker), "wait-for-broker", "how long a start waits for an unreachable broker")
-	f.BoolVar(&follow, "follow", false, "read the manifest files every 3 seconds, and apply their changes")
-	f.StringVar(&listen, "listen", "", "`address` that serves /readyz, /livez, /retries and /metrics, such as :9090")
+	f.BoolVar(&followsFiles, "follow", true,
+		"apply changes of the manifest files within 3 seconds; --follow=false reads them only once")
+	f.StringVar(&listen, "listen", "", "`address` that serves /readyz, /livez, /retries, /pause and /metrics, such as :9090")
 	f.String("action-token-file", "",
-		"`file` with the token that lets operators list and end waiting retries (or set REDELIVER_ACTION_TOKEN)")
+		"`file` with the token that lets operators pause, and list and end retries (or set REDELIVER_ACTION_TOKEN)")
 	_ = cmd.MarkFlagRequired("url") // the flag is defined above
 	return a.addConnectionFlags(cmd)
 }
 
-func (a *app) consume(ctx context.Context, files []string, cfg sidecar.Config, listen string, follow bool) error {
+func (a *app) consume(ctx context.Context, files []string, cfg sidecar.Config, listen string, mode followMode) error {
 	knownFiles := expand(files...)
-	manifests, err := a.consumerManifests(ctx, files, follow)
+	manifests, err := a.consumerManifests(ctx, files, mode)
 	if err != nil {
 		return err
 	}
@@ -144,7 +146,7 @@ func (a *app) consume(ctx context.Context, files []string, cfg sidecar.Config, l
 	}
 	log := a.logger()
 	cfg.Consumer.Logger = log
-	if follow && a.selector.isEmpty() {
+	if mode != followNever && a.selector.isEmpty() {
 		go warnOfNewFiles(ctx, files, knownFiles, log)
 	}
 	s, err := sidecar.New(cfg, docs...)
@@ -164,6 +166,10 @@ func (a *app) consume(ctx context.Context, files []string, cfg sidecar.Config, l
 	}
 	// Silence the standard logger. net/http uses it to log unsolicited responses, which can quote a message.
 	stdlog.SetOutput(io.Discard)
+
+	if mode == followByDefault {
+		ctx = follow.BestEffort(ctx)
+	}
 	return s.Run(ctx, openers...)
 }
 

@@ -7,17 +7,50 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// consumerManifests reads manifests as the consumer library's type. If follow is set, the library polls each manifest's
-// file for changes.
-func (a *app) consumerManifests(ctx context.Context, files []string, follow bool) ([]redeliver.Manifest, error) {
+// followMode says whether the sidecar reads its manifest files again.
+type followMode uint8
+
+const (
+	// followNever is --follow=false.
+	followNever followMode = iota
+	// followByDefault follows the regular files, and only logs a file that it cannot use.
+	followByDefault
+	// followAlways is an explicit --follow. It refuses other inputs, and an unusable file degrades health.
+	followAlways
+)
+
+func followModeOf(value, isExplicit bool) followMode {
+	switch {
+	case !value:
+		return followNever
+	case isExplicit:
+		return followAlways
+	default:
+		return followByDefault
+	}
+}
+
+func (mode followMode) follows(file string) bool {
+	if mode == followByDefault {
+		// A name such as /dev/stdin can stand for a regular file, which not every system opens anew.
+		return isRegularFile(file) && !strings.HasPrefix(file, "/dev/std") && !strings.HasPrefix(file, "/dev/fd/")
+	}
+	return mode == followAlways
+}
+
+// consumerManifests reads manifests as the consumer library's type. The library polls the files that the mode follows.
+func (a *app) consumerManifests(ctx context.Context, files []string, mode followMode) ([]redeliver.Manifest, error) {
 	for _, name := range files {
-		if info, err := os.Stat(name); follow && (name == "-" || err == nil && !info.Mode().IsRegular() && !info.IsDir()) {
+		info, err := os.Stat(name)
+		isStream := name == "-" || err == nil && !info.Mode().IsRegular() && !info.IsDir()
+		if isStream && mode == followAlways {
 			return nil, usagef("--follow cannot read %s again: pass a regular file or a directory", fileName(name))
 		}
 	}
@@ -30,8 +63,8 @@ func (a *app) consumerManifests(ctx context.Context, files []string, follow bool
 		doc, err := s.manifest()
 		switch {
 		case err != nil:
-		case follow:
-			manifests[i], err = redeliver.FollowManifest(ctx, a.reloader(s), 0)
+		case mode.follows(s.file):
+			manifests[i], err = redeliver.FollowManifest(ctx, whileUnchanged(s.file, a.reloader(s)), 0)
 		default:
 			manifests[i], err = redeliver.ParseManifest(doc.Encode())
 		}
@@ -67,6 +100,32 @@ func (a *app) reloader(s source) redeliver.ManifestSource {
 		sources[i].file = s.file
 		_, err = sources[i].manifest()
 		return sources[i].text, err
+	}
+}
+
+// settledAfter is the age from which another write to a file changes its modification time.
+const settledAfter = 2 * time.Second
+
+// whileUnchanged repeats the last result of read until the file changes. Terraform's JSON can have many megabytes, and
+// each of its topics polls it.
+func whileUnchanged(file string, read redeliver.ManifestSource) redeliver.ManifestSource {
+	var lastInfo os.FileInfo
+	var lastText []byte
+	return func(ctx context.Context) ([]byte, error) {
+		info, statErr := os.Stat(file)
+		isSameFile := statErr == nil && lastInfo != nil && os.SameFile(info, lastInfo)
+		if isSameFile && info.Size() == lastInfo.Size() && info.ModTime().Equal(lastInfo.ModTime()) {
+			return lastText, nil
+		}
+
+		isSettled := statErr == nil && time.Since(info.ModTime()) >= settledAfter
+		text, err := read(ctx)
+		lastInfo = nil
+		if err == nil && isSettled {
+			lastInfo = info
+			lastText = text
+		}
+		return text, err
 	}
 }
 

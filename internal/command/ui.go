@@ -85,7 +85,7 @@ its users need no token. --action-log records their actions, and the page lists 
 	f := cmd.Flags()
 	f.StringVar(&listen, "listen", "127.0.0.1:0", "`address` to listen on; port 0 picks a free port")
 	f.BoolVar(&cfg.Remote, "allow-remote", false, "allow a --listen address that is not loopback; the page has no TLS")
-	f.BoolVar(&cfg.AllowWrites, "allow-writes", false, "enable replay, purge, and the actions on waiting retries")
+	f.BoolVar(&cfg.AllowWrites, "allow-writes", false, "enable replay, purge, pause, and the actions on waiting retries")
 	f.BoolVar(&cfg.AcceptLoss, "accept-loss", false, "scan and replay even if that may lose messages")
 	f.Var((*durationFlag)(&cfg.Interval), "interval", "pause between polls of the broker")
 	addSharingFlags(cmd)

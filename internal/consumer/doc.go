@@ -14,6 +14,7 @@
 //	engine.go      the Consumer: bind, run, close
 //	shards.go      several engines for the queues of one topic
 //	follow*.go     new versions of a manifest: another policy, other engines, or a pause
+//	pause*.go      the application's pause, and the operator's
 //	batch_host.go  the clock, the timeout and the limits for a batch handler
 //	batches*.go    deliveries that another program receives, handled under its deadline
 //	serve.go       sessions: receive, lose, reconnect
@@ -55,13 +56,13 @@
 // A goroutine takes locks in this order, and unlocks each of them itself:
 //
 //  1. scheduler.callbackMu, under which Config.OnEvent may run
-//  2. Follower.mu
+//  2. Follower.changeMu, and then Follower.mu
 //  3. healthState.mu or staleCheck.mu
 //  4. scheduler.resizeMu, under which [Session.Resize] runs
 //  5. scheduler.mu, under which the [Clock] and Options.OnActivity are called
 //  6. lanes.mu
 //
-// No other lock is taken under Consumer.mu, failureLog.mu, strandedSet.mu or batch.mu.
+// No other lock is taken under Consumer.mu, PauseSwitch.mu, failureLog.mu, strandedSet.mu or batch.mu.
 //
 // # What this package must not do
 //

@@ -29,51 +29,46 @@ const finishDivisor = 4
 //  3. Messages that wait, for a delay or a worker, are requeued.
 //  4. Handlers and confirms finish. A message that would now wait is requeued.
 //  5. The error names the unfinished messages, and the connections are closed.
+//
+// For an operator's pause, step 3 waits until all instances have taken step 2. The timeout then begins only after step
+// 4, or when the follower shuts down.
 func (c *Consumer) drain() error {
 	startedAt, requeuedBefore := time.Now(), c.counters.handedBack.Load()
 	timeout := c.cfg.DrainTimeout
-	deadline := startedAt.Add(timeout)
 	reserve := min(timeout/closeReserveDivisor, maxCloseReserve)
-	ctx, cancel := context.WithDeadline(context.Background(), deadline.Add(-reserve))
-	defer cancel()
-	closeCtx, cancelClose := context.WithDeadline(context.Background(), deadline)
-	defer cancelClose()
 	cancelAfter := timeout * 3 / 4
-	cancelTimer := time.AfterFunc(cancelAfter, func() { c.cancelHandlers(redeliver.ErrDraining) })
-	defer cancelTimer.Stop()
+	stopCtx, cancelStop := context.WithDeadline(context.Background(), startedAt.Add(timeout-reserve))
+	defer cancelStop()
 
-	q, stats := c.scheduler, c.Stats()
-	c.log.Info("shutting down", "timeout", timeout, "running", stats.Running, "held", stats.Held)
-	c.health.setPhase(phaseDraining)
-	c.draining.Store(true)
+	q, pause := c.scheduler, c.pauseDrain.Load()
+	if pause == nil {
+		c.announceShutdown()
+	}
 	q.beginShutdown(timeout/finishDivisor, cancelAfter)
+	if pause != nil {
+		q.setPaused(true)
+	}
 
 	c.batches.Flush()
 
 	finished := make(chan struct{})
-	go func() {
-		// Cancel the subscription. A sequenced topic instead stays subscribed until its session is closed, because
-		// another consumer would get later messages of a key while this consumer still handles earlier ones. With
-		// StopKeepsOrder, the broker withholds those later messages, so cancelling is safe.
-		s := c.current
-		if s != nil && (!c.policy().Sequenced || c.policy().StopKeepsOrder) && s.Stop(ctx) == nil {
-			await(ctx, s.receiveDone)
+	go c.finishTasks(stopCtx, pause, finished)
+	if pause != nil {
+		select {
+		case <-finished:
+		case <-pause.shutdown:
+			c.announceShutdown()
 		}
-		q.close()
-		if ctx.Err() != nil {
-			return // the connection hangs
-		}
-		if s != nil {
-			c.requeueAll(s, redeliver.ErrDraining, true)
-		}
-		c.workers.Wait()
-		c.pendingCopies.Wait()
-		if s := c.current; s != nil {
-			// Requeue the tasks that were kept for the workers but never started, or that became ready meanwhile.
-			c.requeueAll(s, redeliver.ErrDraining, false)
-		}
-		close(finished)
-	}()
+		startedAt = time.Now()
+	}
+
+	deadline := startedAt.Add(timeout)
+	ctx, cancel := context.WithDeadline(context.Background(), deadline.Add(-reserve))
+	defer cancel()
+	closeCtx, cancelClose := context.WithDeadline(context.Background(), deadline)
+	defer cancelClose()
+	cancelTimer := time.AfterFunc(time.Until(startedAt.Add(cancelAfter)), func() { c.cancelHandlers(redeliver.ErrDraining) })
+	defer cancelTimer.Stop()
 	await(ctx, finished) // work that still hangs at the deadline ends when the session is closed
 
 	stranded := append(c.unconfirmedCopies.list(), q.stranded()...)
@@ -114,8 +109,50 @@ func (c *Consumer) drain() error {
 		c.log.Error("shut down with unfinished messages", "stranded", len(stranded), "error", err)
 		return err
 	}
-	c.log.Info("shut down", "took", time.Since(startedAt), "handed_back", c.counters.handedBack.Load()-requeuedBefore)
+
+	requeued := c.counters.handedBack.Load() - requeuedBefore
+	if c.draining.Load() {
+		c.log.Info("shut down", "took", time.Since(startedAt), "handed_back", requeued)
+	} else if !c.isIdle {
+		c.log.Info("unsubscribed for the pause; no call is running", "handed_back", requeued)
+	}
 	return nil
+}
+
+func (c *Consumer) announceShutdown() {
+	stats := c.Stats()
+	c.log.Info("shutting down", "timeout", c.cfg.DrainTimeout, "running", stats.Running, "held", stats.Held)
+	c.health.setPhase(phaseDraining)
+	c.draining.Store(true)
+}
+
+// finishTasks takes steps 2 to 4 of a drain, and then closes finished. stopCtx limits step 2, and pause may be nil.
+func (c *Consumer) finishTasks(stopCtx context.Context, pause *pauseDrain, finished chan<- struct{}) {
+	// Cancel the subscription. A sequenced topic instead stays subscribed until its session is closed, because another
+	// consumer would get later messages of a key while this consumer still handles earlier ones. With StopKeepsOrder,
+	// the broker withholds those later messages, so cancelling is safe.
+	s := c.current
+	if s != nil && (!c.policy().Sequenced || c.policy().StopKeepsOrder) && s.Stop(stopCtx) == nil {
+		await(stopCtx, s.receiveDone)
+	}
+	c.hasStoppedReceiving.Store(true)
+	pause.awaitRelease()
+
+	c.scheduler.close()
+	if pause == nil && stopCtx.Err() != nil {
+		return // the connection hangs
+	}
+	if s != nil {
+		c.requeueAll(s, redeliver.ErrDraining, true)
+	}
+
+	c.workers.Wait()
+	c.pendingCopies.Wait()
+	if s != nil {
+		// Requeue the tasks that were kept for the workers but never started, or that became ready meanwhile.
+		c.requeueAll(s, redeliver.ErrDraining, false)
+	}
+	close(finished)
 }
 
 // requeueAll requeues a session's waiting tasks. keepsFinishing is that of [scheduler.remove].

@@ -46,6 +46,9 @@ type Options struct {
 	// A [Follower] sets these. poller fetches new manifests, and paused is true if the manifest pauses the topic.
 	poller *follow.Poller
 	paused bool
+	// pauseSwitch is the operator's pause. isIdle is true if it or the manifest keeps the engine from subscribing.
+	pauseSwitch *PauseSwitch
+	isIdle      bool
 	// budget is nil if the consumer shares its memory with no other.
 	budget *budget
 }
@@ -70,10 +73,14 @@ type Consumer struct {
 	queue    topology.ManifestQueue
 	// hasDefaultWindow is true if the configuration sets neither Prefetch nor MaxHeld.
 	hasDefaultWindow bool
-	// poller, paused and budget are copied from the options.
-	poller *follow.Poller
-	paused bool
-	budget *budget
+	// poller, paused, pauseSwitch, isIdle and budget are copied from the options.
+	poller      *follow.Poller
+	paused      bool
+	pauseSwitch *PauseSwitch
+	isIdle      bool
+	budget      *budget
+	// isPausedByApplication is true between Pause and Resume.
+	isPausedByApplication atomic.Bool
 	// predecessor is set if this engine replaces another after a manifest change. It signals whenever an old worker
 	// ends, so that a new worker may start. workerHandoff sends the same signals to this engine's replacement.
 	predecessor   *workerHandoff
@@ -125,6 +132,10 @@ type Consumer struct {
 	closing    context.Context //nolint:containedctx // it ends when Close is called
 	beginClose context.CancelFunc
 	draining   atomic.Bool // a shutdown has begun
+	// pauseDrain is set before the engine is replaced because of a pause or a resume.
+	pauseDrain atomic.Pointer[pauseDrain]
+	// hasStoppedReceiving is true once a drain has cancelled the subscription.
+	hasStoppedReceiving atomic.Bool
 
 	mu     sync.Mutex
 	state  state
@@ -171,6 +182,7 @@ func New(o Options) (*Consumer, error) {
 	c := &Consumer{
 		manifest: manifest, queue: o.Queue, cfg: effectiveConfig(o.Config, policy), handler: o.Handler,
 		poller: o.poller, paused: o.paused, hasDefaultWindow: o.Config.Prefetch == 0 && o.Config.MaxHeld == 0,
+		pauseSwitch: o.pauseSwitch, isIdle: o.isIdle,
 		budget: o.budget, clock: o.Clock, random: o.Random, activity: o.OnActivity,
 		health: newHealthState(), failures: newFailureLog(), done: make(chan struct{}),
 	}
@@ -237,7 +249,7 @@ func (c *Consumer) startTelemetry() {
 }
 
 func (c *Consumer) subscribe(ctx context.Context) (Session, error) {
-	if targets := c.policy().Targets(); len(targets) > 0 && !c.paused {
+	if targets := c.policy().Targets(); len(targets) > 0 && !c.isIdle {
 		err := c.publisher.Check(ctx, targets)
 		if errors.Is(err, redeliver.ErrExchangeNotFound) {
 			// A change of the topic may have removed the hold queues. Check the other targets alone, because retries
@@ -267,12 +279,14 @@ func (c *Consumer) Run(ctx context.Context) error {
 		return err
 	}
 	c.health.setPhase("")
-	values := c.health.dependency.With(c.batches.With(context.WithoutCancel(ctx)))
-	c.handlerCtx, c.cancelHandlers = context.WithCancelCause(values)
-	c.current.deriveHandlerContext(c.handlerCtx)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(c.closing, cancel)()
+
+	values := context.WithValue(context.WithoutCancel(ctx), drainingKey{}, ctx.Done())
+	values = c.health.dependency.With(c.batches.With(values))
+	c.handlerCtx, c.cancelHandlers = context.WithCancelCause(values)
+	c.current.deriveHandlerContext(c.handlerCtx)
 
 	c.scheduler.markStarted(c.budget)
 	c.workers.Add(c.cfg.Workers)
@@ -338,12 +352,6 @@ func (c *Consumer) markClosed(result error) {
 	}
 	close(c.done)
 }
-
-// Pause stops the handler calls until Resume. Running handlers go on.
-func (c *Consumer) Pause() { c.scheduler.setPaused(true) }
-
-// Resume ends a pause.
-func (c *Consumer) Resume() { c.scheduler.setPaused(false) }
 
 // ResetSequence unblocks a key whose message failed permanently under redeliver.FailAll. It returns false if the key
 // had not failed.

@@ -22,6 +22,10 @@ type Follower struct {
 	runs sync.WaitGroup
 	done chan struct{}
 
+	// changeMu is held while the engines change, for a new manifest or an operator's pause. applied is their manifest.
+	changeMu sync.Mutex
+	applied  redeliver.Manifest
+
 	mu      sync.Mutex
 	current *Shards
 	// draining has the replaced shards that are still shutting down. drainedStats sums the counters of the shards that
@@ -30,7 +34,7 @@ type Follower struct {
 	drainedStats redeliver.Stats
 	// stop ends Run, and stopCurrent only the current shards. Both are nil before Run.
 	stop, stopCurrent context.CancelFunc
-	// paused is set by Pause, and not by the manifest.
+	// paused is set by Pause, and not by the manifest or an operator.
 	paused, closed bool
 	result         error
 }
@@ -41,10 +45,17 @@ var _ redeliver.Runner = (*Follower)(nil)
 func Follow(ctx context.Context, m redeliver.Manifest, o Options) (_ *Follower, err error) {
 	o.poller = follow.Start(ctx, m)
 	o.budget = &processBudget
-	f := &Follower{options: o, done: make(chan struct{})}
-	if f.current, err = openAll(ctx, f.optionsFor(f.Manifest())); err != nil {
+	o.pauseSwitch, _ = ctx.Value(pauseSwitchKey{}).(*PauseSwitch)
+	if o.pauseSwitch == nil {
+		o.pauseSwitch = NewPauseSwitch(WithDefaults(o.Config).Logger.With("topic", m.Topic()))
+	}
+
+	f := &Follower{options: o, applied: o.poller.Manifest(), done: make(chan struct{})}
+	if f.current, err = openAll(ctx, f.optionsFor(f.applied)); err != nil {
 		return nil, err
 	}
+	o.pauseSwitch.setFollower(f)
+
 	// Only the first open waits for the broker. If opening for a later manifest fails, the next poll tries again.
 	f.options.Config.WaitForBroker = 0
 	return f, nil
@@ -53,8 +64,10 @@ func Follow(ctx context.Context, m redeliver.Manifest, o Options) (_ *Follower, 
 func (f *Follower) optionsFor(m redeliver.Manifest) Options {
 	o := f.options
 	o.Manifest = topology.ManifestOf(m)
-	if o.Manifest.Paused && !o.Dead {
-		o.paused, o.Connect = true, connectIdle
+	o.paused = o.Manifest.Paused && !o.Dead
+	o.isIdle = o.paused || o.pauseSwitch.IsOn()
+	if o.isIdle {
+		o.Connect = connectIdle
 	}
 	return o
 }
@@ -78,6 +91,12 @@ func (f *Follower) Run(ctx context.Context) error {
 		return err
 	}
 	defer close(f.done)
+	defer f.options.pauseSwitch.setFollower(nil)
+
+	var pauses sync.WaitGroup
+	defer pauses.Wait()
+	pauses.Go(func() { f.followPauseSwitch(ctx) })
+
 	f.options.poller.Run(ctx, WithDefaults(f.options.Config).Logger, f.apply)
 	f.runs.Wait()
 	return f.result
@@ -105,6 +124,7 @@ func (f *Follower) start(ctx context.Context) {
 	for _, e := range s.engines {
 		// Mark the engine as running now. Otherwise health would be down until the goroutine below starts.
 		e.health.setPhase("")
+		e.updateCalls()
 	}
 	f.runs.Go(func() {
 		defer stop()
@@ -138,14 +158,28 @@ func CountersOf(s redeliver.Stats) redeliver.Stats {
 
 // apply switches to a new manifest. It changes nothing if it fails.
 func (f *Follower) apply(ctx context.Context, m redeliver.Manifest) error {
+	f.changeMu.Lock()
+	defer f.changeMu.Unlock()
+
 	o, old := f.optionsFor(m), f.shards()
-	if e := old.engines[0]; e.paused == o.paused && brokers.All.SameSubscription(e.manifest, o.Manifest) &&
-		e.cfg.Prefetch == effectiveConfig(o.Config, o.policy()).Prefetch {
+	first := old.engines[0]
+	hasSamePause := first.paused == o.paused && first.isIdle == o.isIdle
+	hasSamePrefetch := first.cfg.Prefetch == effectiveConfig(o.Config, o.policy()).Prefetch
+	if hasSamePause && hasSamePrefetch && brokers.All.SameSubscription(first.manifest, o.Manifest) {
 		for _, e := range old.engines {
 			e.setPolicy(o)
 		}
-		return nil
+	} else if err := f.reopen(ctx, o); err != nil {
+		return err
 	}
+
+	f.applied = m
+	return nil
+}
+
+// reopen replaces the current shards. It changes nothing if it fails. f.changeMu is held.
+func (f *Follower) reopen(ctx context.Context, o Options) error {
+	old := f.shards()
 	next, err := openAll(ctx, o)
 	if err != nil {
 		return err
@@ -169,6 +203,16 @@ func (f *Follower) replace(ctx context.Context, next *Shards) bool {
 	if f.paused {
 		next.Pause()
 	}
+
+	// An idle engine has no deadline either, because it passes on the workers of an engine whose calls may still run.
+	pause, isPausedByOperator := f.options.pauseSwitch.snapshot()
+	isForPause := next.engines[0].isIdle && !next.engines[0].paused
+	if isPausedByOperator || isForPause || f.current.engines[0].isIdle {
+		for _, e := range f.current.engines {
+			e.pauseDrain.Store(&pauseDrain{released: pause.released, shutdown: ctx.Done()})
+		}
+	}
+
 	f.stopCurrent()
 	f.draining, f.current = append(f.draining, f.current), next
 	f.start(ctx)

@@ -205,10 +205,17 @@ func (c *Consumer) Health() redeliver.Health {
 			h.Errors = append(h.Errors, connerr.RedactError(err))
 		}
 	}
+	c.pauseSwitch.Degrade(&h)
+	isPausedByOperator := c.pauseSwitch.IsOn()
+
 	v := c.health
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	h.Since = v.since
+	if c.pauseDrain.Load() != nil && v.phase == "" {
+		// The engine only finishes its calls. Its successor reports the topic's problems.
+		return redeliver.Health{Status: redeliver.HealthOK, Topic: h.Topic, Policy: h.Policy, Since: h.Since}
+	}
 	if v.phase != "" {
 		reportDown("%s", v.phase)
 	}
@@ -241,14 +248,22 @@ func (c *Consumer) Health() redeliver.Health {
 	case !c.paused:
 		c.poller.Degrade(&h)
 	case resumeError != nil:
-		h.Paused = false
-		reportDown("the pause has ended, but the consumer cannot subscribe")
+		h.Paused = isPausedByOperator
+		reportDown(cannotResume)
 		addError(resumeError)
 	case c.poller.Manifest().PollInterval() == 0:
 		reportDegraded("the manifest pauses the topic, and is not followed; to resume, remove paused and deploy the manifest")
 	default:
 		c.poller.Degrade(&h)
 		reportDegraded("the manifest pauses the topic; to resume, remove paused and apply")
+	}
+	if c.isIdle && !c.paused && !isPausedByOperator {
+		if err := c.pauseSwitch.resumeError(); err != nil {
+			reportDown(cannotResume)
+			addError(err)
+		} else {
+			reportDegraded("the operator's pause has ended, and the consumer is subscribing")
+		}
 	}
 	if finding := c.policy().staleFinding(); finding != "" {
 		reportDegraded("the manifest is out of date: queue %q %s; deploy the consumer with the current manifest",

@@ -41,7 +41,7 @@ func (c *Consumer) startSession(s Session) {
 	c.health.markConnected(c.current.startedAt)
 	if c.paused {
 		c.log.Info("the manifest pauses the topic")
-	} else {
+	} else if !c.isIdle {
 		c.log.Info("subscribed", "session", c.current.number, "prefetch", c.cfg.Prefetch, "workers", c.cfg.Workers)
 		c.emit(redeliver.Event{Kind: redeliver.EventConnected})
 	}

@@ -19,13 +19,23 @@ type Poller struct {
 	pollError atomic.Pointer[error]
 	// resumeError is why the version that ends a pause could not be applied.
 	resumeError atomic.Pointer[error]
+	// isBestEffort is true if a failed poll does not degrade health.
+	isBestEffort bool
+}
+
+type bestEffortKey struct{}
+
+// BestEffort makes the pollers that start with the context only log a manifest that they cannot use. It is for a user
+// who has not asked to follow the manifest, and may delete its file.
+func BestEffort(ctx context.Context) context.Context {
+	return context.WithValue(ctx, bestEffortKey{}, true)
 }
 
 // Start returns a poller that uses the newest valid version of a manifest.
 func Start(ctx context.Context, m redeliver.Manifest) *Poller {
 	// If the read fails, Latest returns the last valid version, and the first poll reports the error.
 	m, _ = m.Latest(ctx)
-	p := &Poller{}
+	p := &Poller{isBestEffort: ctx.Value(bestEffortKey{}) != nil}
 	p.current.Store(&m)
 	return p
 }
@@ -86,9 +96,9 @@ func (p *Poller) ResumeError() error {
 const staleManifestMessage = "the followed manifest cannot be used, so the previous one stays in use"
 
 // Degrade adds the error of the last poll to h, and lowers an OK status to degraded. It does nothing if that poll
-// succeeded or p is nil.
+// succeeded, p is nil, or under [BestEffort].
 func (p *Poller) Degrade(h *redeliver.Health) {
-	if p == nil {
+	if p == nil || p.isBestEffort {
 		return
 	}
 	if pollError := p.pollError.Load(); pollError != nil {

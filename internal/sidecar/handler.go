@@ -2,6 +2,7 @@ package sidecar
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"sync"
@@ -28,7 +29,7 @@ const (
 var notAttempted = redeliver.Retry(consumer.ErrNotAttempted)
 
 // handle makes one attempt to post a message to the application. The channel closing is closed when the consumer begins
-// to shut down.
+// to drain, for a shutdown or a pause.
 //
 // A restart of the application, or a crash that one message causes, interrupts every open request. Each interrupted
 // request is sent once more while no other request starts, and only that second result counts. So a message uses up an
@@ -64,13 +65,33 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 		case <-ctx.Done():
 			return outcome
 		case <-closing:
-			if firstResult == resultLost && wasOnlyRequest && s.app.resends.add(0) == 1 {
+			if firstResult == resultLost && wasOnlyRequest && s.app.resends.add(0) == 1 && !s.pauseSwitch.IsOn() {
 				return outcome // count the attempt, or a message that also stops this process would repeat forever
 			}
 			return notAttempted
 		}
 		if secondOutcome, secondResult := s.resend(ctx, m, closing); secondResult != resultUnsent {
 			return secondOutcome
+		}
+	}
+}
+
+// handleLastDelivery handles a message that SQS would dead-letter after a requeue. So an operator's pause does not end
+// its wait for the application. Only closing does, which is closed when the consumer shuts down.
+func (s *Sidecar) handleLastDelivery(ctx context.Context, m *redeliver.Message, closing <-chan struct{}) redeliver.Outcome {
+	for {
+		outcome := s.handle(ctx, m, closing)
+		if !errors.Is(outcome.Err(), consumer.ErrNotAttempted) || !s.pauseSwitch.IsOn() {
+			return outcome
+		}
+
+		select {
+		case <-s.whenUp():
+		case <-ctx.Done():
+		case <-closing:
+		}
+		if ctx.Err() != nil || isClosed(closing) {
+			return outcome
 		}
 	}
 }

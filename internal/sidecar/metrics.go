@@ -12,12 +12,13 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
-// Monitor serves /readyz, /livez, /retries and /metrics.
+// Monitor serves /readyz, /livez, /retries, /pause and /metrics.
 func (g Group) Monitor() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /readyz", redeliver.HealthHandler(g))
 	mux.Handle("GET /livez", redeliver.HealthHandler())
 	mux.Handle("/retries", redeliver.HealthHandler(g))
+	mux.Handle("/pause", redeliver.HealthHandler(g))
 	mux.Handle("GET /metrics", prom.Handler(g.addMetrics))
 	return mux
 }

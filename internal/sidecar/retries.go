@@ -34,8 +34,27 @@ func (q closedQueue) Failing() (retrying.Queue, []retrying.Message) {
 	m := &q.sidecar.manifest
 	return retrying.Queue{
 		Broker: m.Broker, VHost: m.VHost, Topic: m.Topic, Queue: q.name, Group: m.WorkQueue.Reader(),
-		AcceptsActions: q.sidecar.cfg.Consumer.ActionToken != nil,
+		AcceptsActions: q.sidecar.cfg.Consumer.ActionToken != nil, Pauses: q.pauses(),
 	}, nil
+}
+
+func (q closedQueue) pauses() []retrying.Pause {
+	pauses := q.sidecar.pauseSwitch.Pauses()
+	if q.sidecar.downReason() != nil {
+		pauses = append(pauses, retrying.Pause{By: retrying.ByApplication})
+	}
+	return pauses
+}
+
+func (q closedQueue) PauseState() (retrying.PauseState, bool) {
+	m := q.sidecar.manifest
+	queue := m.WorkQueue
+	queue.Name = q.name
+	return q.sidecar.pauseSwitch.State(m, queue, q.pauses()), true
+}
+
+func (q closedQueue) TakePauseStep(request retrying.PauseRequest, client string) {
+	q.sidecar.pauseSwitch.TakeStep(request, client)
 }
 
 func (q closedQueue) ActionToken() (string, error) {

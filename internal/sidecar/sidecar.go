@@ -104,6 +104,8 @@ type Sidecar struct {
 	group string
 	// downSignal wakes [Sidecar.watch] when the application goes down.
 	downSignal chan struct{}
+	// pauseSwitch is the operator's pause. Each new consumer takes it over.
+	pauseSwitch *consumer.PauseSwitch
 
 	mu sync.Mutex
 	// downErr is why the application gets no requests, or nil. The consumer is paused while it is set. upSignal is
@@ -127,6 +129,7 @@ func newSidecar(m topology.Manifest, cfg Config, app *application) (*Sidecar, er
 		limiterGate: make(chan struct{}, 1),
 		downSignal:  make(chan struct{}, 1), downErr: errors.New("it was not probed yet"), upSignal: make(chan struct{}),
 	}
+	s.pauseSwitch = consumer.NewPauseSwitch(s.log)
 	s.setPolicy(m)
 	err := s.validate()
 	if err == nil {
@@ -236,9 +239,12 @@ func (s *Sidecar) consume(ctx context.Context, open Open) (wasReleased bool, err
 		if manifest := c.Manifest(); manifest.Policy() != s.policy.Load().digest {
 			s.setPolicy(topology.ManifestOf(manifest))
 		}
-		return s.handle(ctx, m, runCtx.Done())
+		if m.LastAttempt && s.policy.Load().Polls() {
+			return s.handleLastDelivery(ctx, m, runCtx.Done())
+		}
+		return s.handle(ctx, m, consumer.Draining(ctx))
 	}
-	c, err = open(ctx, s.cfg.Consumer, redeliver.HandlerFunc(handler))
+	c, err = open(consumer.WithPauseSwitch(ctx, s.pauseSwitch), s.cfg.Consumer, redeliver.HandlerFunc(handler))
 	if err != nil {
 		if ctx.Err() != nil {
 			err = nil // it was stopped before it had a message
@@ -402,8 +408,10 @@ func (s *Sidecar) Health() redeliver.Health {
 	case s.downErr != nil:
 		h.Reasons = []string{"the application is not ready"}
 		h.Errors = []error{s.downErr}
+		s.pauseSwitch.Degrade(&h)
 	case s.consumer == nil:
 		h.Reasons = []string{"the consumer is not connected to the broker"}
+		s.pauseSwitch.Degrade(&h)
 	default:
 		h = s.consumer.Health()
 		s.app.logins.degrade(&h)

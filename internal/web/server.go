@@ -45,7 +45,8 @@ type Config struct {
 	Topics func(context.Context) (Topics, error)
 	// Interval is the shortest pause between two polls of the broker.
 	Interval time.Duration
-	// AllowWrites enables every action that changes messages. AcceptLoss has the same meaning as in [ops.PeekOptions].
+	// AllowWrites enables every action that changes messages or pauses a topic. AcceptLoss has the same meaning as in
+	// [ops.PeekOptions].
 	AllowWrites, AcceptLoss bool
 	// Replicas are asked about waiting retries. A request cannot name others, and no response has their token.
 	Replicas ops.Replicas
@@ -63,7 +64,7 @@ type Config struct {
 	Actions *actionlog.Log
 	// CommandFlags are quoted for a shell, and follow each command line that the page advises. They have no secret.
 	CommandFlags []string
-	// Log receives one line for each finished replay, export and purge.
+	// Log receives one line for each finished replay, export, purge, pause and resume.
 	Log func(line string)
 }
 
@@ -91,6 +92,8 @@ func New(ctx context.Context, cfg Config) *Server {
 	api := http.NewServeMux()
 	api.Handle("GET /api/overview", endpoint(s.overview))
 	api.Handle("GET /api/topics/{id}", endpoint(s.topic))
+	api.Handle("POST /api/topics/{id}/pause", endpoint(s.pause))
+	api.Handle("POST /api/topics/{id}/resume", endpoint(s.resume))
 	api.Handle("GET /api/actions", endpoint(s.recentActions))
 	api.Handle("POST /api/jobs", endpoint(s.startJob))
 	api.Handle("GET /api/jobs/{id}", endpoint(s.showJob))

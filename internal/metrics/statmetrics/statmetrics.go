@@ -168,7 +168,7 @@ const (
 	ProcessDurationDescription = "How long handlers took."
 	SetAsideFailedDescription  = "Copies that the target queue did not accept."
 	PolicyDescription          = "Always 1. Its attribute is the digest of the manifest in use."
-	PausedDescription          = "1 while the manifest pauses the topic, and otherwise 0."
+	PausedDescription          = "1 while the manifest or an operator pauses the topic, and otherwise 0."
 )
 
 // DurationBounds are the buckets, in seconds, that OpenTelemetry's semantic conventions recommend.

@@ -1,7 +1,9 @@
-// Package actionlog records who replayed, moved, imported or purged which messages, as JSON Lines without bodies.
+// Package actionlog records who replayed, moved, imported or purged which messages, as JSON Lines without bodies. It
+// also records who paused or resumed a topic.
 //
 //	log.go     the format and the file
 //	run.go     the recorded operations
+//	pause.go   the runs of a pause or a resume
 //	recent.go  the latest actions, for the web page
 package actionlog
 
@@ -48,6 +50,9 @@ type Line struct {
 	OtherIDs   []string `json:"other_ids,omitempty"`
 	// Groups has the errors of the selected groups by their ids, as far as the run has seen their messages.
 	Groups map[string]string `json:"groups,omitempty"`
+	// Instances and MissedInstances are the addresses that a pause or a resume has changed and missed.
+	Instances       []string `json:"instances,omitempty"`
+	MissedInstances []string `json:"missed_instances,omitempty"`
 	// Result is a message's [transfer.Result]. In an end line it is done, partial or stopped.
 	Result string  `json:"result,omitempty"`
 	Counts *Counts `json:"counts,omitempty"`

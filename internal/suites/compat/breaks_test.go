@@ -15,7 +15,9 @@ type deliberateBreak struct {
 	step string
 }
 
-var deliberateBreaks = []deliberateBreak{}
+var deliberateBreaks = []deliberateBreak{
+	{"flags.txt", `no redeliver consume --follow, bool, default "false"`, "--follow=false"},
+}
 
 func TestEachBreakHasAnUpgradeStep(t *testing.T) {
 	t.Parallel()

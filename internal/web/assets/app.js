@@ -7,6 +7,7 @@ import { h, patch, plain } from './dom.js';
 import { log } from './log.js';
 import { overview } from './overview.js';
 import { clock, empty, loading, name, needsAttention, notice, number, retrying, roles, sentence } from './parts.js';
+import { pauseButtons, pauseDialog } from './pause.js';
 import { queue } from './queue.js';
 import { topic } from './topic.js';
 
@@ -63,7 +64,7 @@ function content() {
 function heading(t) {
   const tab = (role, ...label) => h('a', { href: `#/topics/${t.id}${role ? '/' + role : ''}`, 'aria-current': route.role === role && 'page' }, label);
   return [
-    h('div.title', h('h1', name(t.topic)), h('span.muted', t.location)),
+    h('div.title', h('h1', name(t.topic)), h('span.muted', t.location), pauseButtons(t, data)),
     h('nav.tabs', { 'aria-label': 'Topic' }, tab(undefined, 'Status'),
       t.queues.filter((q) => q.role === 'dead_letter' || q.role === 'parked')
         .map((q) => tab(q.role, roles[q.role], h('span.badge', { class: q.messages > 0 && 'bad' }, number(q.messages)))),
@@ -85,7 +86,8 @@ function draw() {
       data?.at && h('span.dot', { class: isStale() ? 'warn' : 'good' }, isStale() ? 'Last update ' : 'Updated ', clock(data.at))),
     h('main', { tabindex: -1 }, content()),
     h('footer', h('kbd', '/'), ' search ', h('kbd', 'j'), h('kbd', 'k'), ' next, previous ', h('kbd', 'Enter'), ' open ', h('kbd', 'Esc'), ' back'),
-    dialog()));
+    dialog(),
+    pauseDialog()));
   if (focused !== document.activeElement) {
     (focused.isConnected ? focused : document.getElementById(focused.id) ?? document.querySelector('main')).focus({ preventScroll: true });
   }

@@ -14,7 +14,7 @@ export function log({ actions, skipped, problem }) {
       h('p', 'Such a line is damaged, is not UTF-8, or comes from a newer redeliver.')),
     problem ? notice('bad', sentence(problem)) : h('section.panel', actions?.length
       ? listing('log', view, columns, actions, row)
-      : empty('No actions yet', h('p', 'Every action that changes messages appears here.'))),
+      : empty('No actions yet', h('p', 'Every action that changes messages or pauses a topic appears here.'))),
   ];
 }
 
@@ -37,6 +37,11 @@ function counts({ counts: all = {}, confirmed }) {
     .filter(Boolean).join(', ');
 }
 
+// instances counts those of a pause or a resume.
+const instances = ({ instances: done = [], missed_instances: missed = [] }) => [
+  done.length > 0 && count(done.length, 'instance'), missed.length > 0 && `${number(missed.length)} missed`,
+].filter(Boolean).join(', ');
+
 const queues = (names) => h('details', h('summary', count(names.length, 'queue')), names.map((text) => small(name(text))));
 
 function row(a) {
@@ -49,7 +54,7 @@ function row(a) {
       Object.entries(a.options ?? {}).map(([flag, values]) => option(a, flag, values ?? []))),
     h('td', a.queues?.length > 1 ? queues(a.queues) : [name(a.queue), small(a.scope)]),
     h('td', h('span.dot', { class: { done: 'good', stopped: 'bad' }[a.result] ?? 'warn' }, sentence(a.result ?? 'running or killed')),
-      small(counts(a)), a.cancelled_by ? small('cancelled by ', name(a.cancelled_by)) : small(a.error)),
+      small(counts(a), instances(a)), a.cancelled_by ? small('cancelled by ', name(a.cancelled_by)) : small(a.error)),
     h('td', messages.length > 0 && h('details', h('summary', count(a.recorded)),
       messages.map((m) => small(name(m.id || '(no id)'), m.result !== 'done' && ` (${m.result})`)),
       a.recorded > messages.length && small('The file has the others, under ', a.batch ? `batch ${a.batch}` : `run ${a.run}`))));
