@@ -19,6 +19,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/consumer/memory"
 	"github.com/redeliver/terraform-provider-redeliver/internal/publisher"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/redelivertest"
 )
@@ -54,7 +55,8 @@ func (s *source) write(text []byte) {
 	time.Sleep(takesEffect)
 }
 
-// service is a consumer whose handler fails for the id "bad", and takes 12 s for ids that start with "slow".
+// service is a consumer whose handler fails for the id "bad", and takes 12 s for ids that start with "slow". For
+// ids that start with "long", it takes 10 minutes, unless it is cancelled.
 type service struct {
 	source
 	*consumer.Follower
@@ -81,7 +83,7 @@ func withQueues(t *testing.T, topic redelivertest.Topic, name string) topology.M
 	return m
 }
 
-func (s *service) Handle(_ context.Context, m *redeliver.Message) redeliver.Outcome {
+func (s *service) Handle(ctx context.Context, m *redeliver.Message) redeliver.Outcome {
 	id := string(m.Body)
 	s.mu.Lock()
 	s.calls[id] = append(s.calls[id], time.Now())
@@ -91,12 +93,16 @@ func (s *service) Handle(_ context.Context, m *redeliver.Message) redeliver.Outc
 	if strings.HasPrefix(id, "slow") {
 		time.Sleep(12 * time.Second)
 	}
+	var err error
+	if strings.HasPrefix(id, "long") {
+		err = sleep.For(ctx, 10*time.Minute)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.running--; id == "bad" {
 		return redeliver.Retry(errors.New("boom"))
 	}
-	return redeliver.Ack()
+	return redeliver.FromError(err)
 }
 
 func (s *service) publish(id string) {
