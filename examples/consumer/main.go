@@ -39,7 +39,7 @@ func main() {
 }
 
 func run(ctx context.Context, url, manifestPath string, workers int) error {
-	manifest, err := redeliver.LoadManifest(manifestPath)
+	manifest, err := redeliver.FollowManifest(ctx, redeliver.ManifestFile(manifestPath), 0)
 	if err != nil {
 		return err
 	}

@@ -21,7 +21,6 @@ spec:
           args:
             - consume
             - /etc/redeliver/manifest/orders.json
-            - --follow
             - --url=http://127.0.0.1:8080/
             - --listen=:9090
             - --amqp-url=amqp://rabbitmq:5672

@@ -37,7 +37,7 @@ func main() {
 }
 
 func run(ctx context.Context, url, manifestPath, outPath string) error {
-	manifest, err := redeliver.LoadManifest(manifestPath)
+	manifest, err := redeliver.FollowManifest(ctx, redeliver.ManifestFile(manifestPath), 0)
 	if err != nil {
 		return err
 	}

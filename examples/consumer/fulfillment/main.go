@@ -70,7 +70,7 @@ func run() error {
 		Publisher: redeliver.PublisherConfig{Telemetry: metrics},
 	}
 
-	if cfg.Manifest, err = redeliver.LoadManifest(*shipmentsFile); err != nil {
+	if cfg.Manifest, err = redeliver.FollowManifest(ctx, redeliver.ManifestFile(*shipmentsFile), 0); err != nil {
 		return err
 	}
 	shipments, err := rabbitmq.OpenPublisher(ctx, cfg)
@@ -79,7 +79,7 @@ func run() error {
 	}
 	defer shipments.Close() // after Run, because handlers still publish during the shutdown
 
-	if cfg.Manifest, err = redeliver.LoadManifest(*ordersFile); err != nil {
+	if cfg.Manifest, err = redeliver.FollowManifest(ctx, redeliver.ManifestFile(*ordersFile), 0); err != nil {
 		return err
 	}
 	cfg.Handler = newHandler(shipments)

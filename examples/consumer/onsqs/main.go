@@ -36,7 +36,7 @@ func main() {
 }
 
 func run(ctx context.Context, manifestPath string) error {
-	manifest, err := redeliver.LoadManifest(manifestPath)
+	manifest, err := redeliver.FollowManifest(ctx, redeliver.ManifestFile(manifestPath), 0)
 	if err != nil {
 		return err
 	}

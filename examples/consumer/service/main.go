@@ -111,7 +111,7 @@ func (s service) open(ctx context.Context) (*redeliver.Group, error) {
 }
 
 func (s service) consumer(ctx context.Context, manifestPath string, handler redeliver.Handler, telemetry redeliver.Telemetry) (*rabbitmq.Consumer, error) {
-	manifest, err := redeliver.LoadManifest(manifestPath)
+	manifest, err := redeliver.FollowManifest(ctx, redeliver.ManifestFile(manifestPath), 0)
 	if err != nil {
 		return nil, err
 	}

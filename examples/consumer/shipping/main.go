@@ -30,7 +30,7 @@ func newHandler(ship func(context.Context, order) error) redeliver.Handler {
 func run() error {
 	ctx, stop := redeliver.ShutdownSignals(context.Background())
 	defer stop()
-	manifest, err := redeliver.LoadManifest("orders.manifest.json")
+	manifest, err := redeliver.FollowManifest(ctx, redeliver.ManifestFile("orders.manifest.json"), 0)
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/commandtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -117,6 +118,45 @@ func TestPauseOfTwoSidecarsLosesNothing(t *testing.T) {
 		f.untilDead()
 		f.stop()
 		second.stop()
+	})
+}
+
+// The call outlasts its lease, the other instance's departure, and the new subscriptions.
+func TestResumeDuringACallDoesNotRepeatIt(t *testing.T) {
+	t.Parallel()
+	testtier.Full(t) // it waits for several leases
+	onEachBroker(t, func(t *testing.T, on broker) {
+		const lease = 5 * time.Second
+		f := newFixture(t, on, spec{retries: 3, lease: lease})
+		f.env = append(f.env, ops.EnvActionToken+"="+rand.Text())
+		second := f.secondInstance()
+		acked := func() int { return f.metric("acked_total") + second.metric("acked_total") }
+
+		answerNow := make(chan struct{})
+		f.serve(func(_ http.ResponseWriter, r request) {
+			if r.body == "long" {
+				<-answerNow
+			}
+		})
+		for _, in := range []*fixture{f, second} {
+			in.start("--timeout=2m", "--drain-timeout=4s")
+			in.untilReadiness(http.StatusOK)
+		}
+		f.publish("long")
+		f.until("the call runs", func() bool { return len(f.seen()) > 0 })
+
+		f.operate("1 call is still running", "pause", "--replica", second.monitor)
+		f.publish(numbers(0, 20)...)
+		f.operate("resumed 2 instances", "resume", "--replica", second.monitor)
+		resumedAt := time.Now()
+		f.until("three leases have passed", func() bool { return time.Since(resumedAt) > 3*lease })
+		t.Logf("%d of 20 other messages are done during the call", acked())
+
+		close(answerNow)
+		f.until("all messages are done", func() bool { return acked() >= 21 })
+		f.stop()
+		second.stop()
+		f.wantAttempts("long", 1)
 	})
 }
 
