@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
@@ -45,7 +46,7 @@ func TestUIPauseInBrowser(t *testing.T) {
 	page.click("#confirm")
 	page.shows("The length is not valid")
 	page.fits("pause-question")
-	page.do(chromedp.SendKeys("#length", "m"))
+	page.do(chromedp.SendKeys("#length", kb.End+"m"))
 	page.click("#confirm")
 	page.shows("Paused 1 instance until", "Missed 1 instance", stopped)
 	page.fits("pause-result")
