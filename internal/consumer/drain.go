@@ -31,7 +31,7 @@ const finishDivisor = 4
 //  5. The error names the unfinished messages, and the connections are closed.
 //
 // For an operator's pause, step 3 waits until all instances have taken step 2. The timeout then begins only after step
-// 4, or when the follower shuts down.
+// 4, or when [pauseDrain.awaitCalls] gives up.
 func (c *Consumer) drain() error {
 	startedAt, requeuedBefore := time.Now(), c.counters.handedBack.Load()
 	timeout := c.cfg.DrainTimeout
@@ -54,9 +54,7 @@ func (c *Consumer) drain() error {
 	finished := make(chan struct{})
 	go c.finishTasks(stopCtx, pause, finished)
 	if pause != nil {
-		select {
-		case <-finished:
-		case <-pause.shutdown:
+		if !pause.awaitCalls(finished, c.policy().Partitioned) {
 			c.announceShutdown()
 		}
 		startedAt = time.Now()

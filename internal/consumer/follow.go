@@ -205,11 +205,10 @@ func (f *Follower) replace(ctx context.Context, next *Shards) bool {
 	}
 
 	// An idle engine has no deadline either, because it passes on the workers of an engine whose calls may still run.
-	pause, isPausedByOperator := f.options.pauseSwitch.snapshot()
 	isForPause := next.engines[0].isIdle && !next.engines[0].paused
-	if isPausedByOperator || isForPause || f.current.engines[0].isIdle {
+	if isForPause || f.options.pauseSwitch.IsOn() || f.current.engines[0].isIdle {
 		for _, e := range f.current.engines {
-			e.pauseDrain.Store(&pauseDrain{released: pause.released, shutdown: ctx.Done()})
+			e.pauseDrain.Store(f.options.pauseSwitch.newDrain(ctx.Done()))
 		}
 	}
 

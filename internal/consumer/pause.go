@@ -54,15 +54,15 @@ func (c *Consumer) TakePauseStep(request retrying.PauseRequest, client string) {
 
 // pauseDrain makes [Consumer.drain] wait for the running calls, however long they take.
 type pauseDrain struct {
-	// released is closed when the engine may requeue its messages. It is nil if the engine need not wait.
-	released <-chan struct{}
+	// released is closed when the engine may requeue its messages, and resumed when the pause has ended.
+	released, resumed <-chan struct{}
 	// shutdown is closed when the follower shuts down. Config.DrainTimeout counts from then.
 	shutdown <-chan struct{}
 }
 
 // awaitRelease waits for the second step of a pause. It returns at once if p is nil.
 func (p *pauseDrain) awaitRelease() {
-	if p == nil || p.released == nil {
+	if p == nil {
 		return
 	}
 
@@ -70,6 +70,23 @@ func (p *pauseDrain) awaitRelease() {
 	case <-p.released:
 	case <-p.shutdown:
 	}
+}
+
+// awaitCalls waits until finished is closed. It returns false if the drain must end within Config.DrainTimeout instead.
+func (p *pauseDrain) awaitCalls(finished <-chan struct{}, isPartitioned bool) bool {
+	// A member of a Kafka group keeps its partitions until it leaves. After a resume, it would block their records.
+	var resumed <-chan struct{}
+	if isPartitioned {
+		resumed = p.resumed
+	}
+
+	select {
+	case <-finished:
+		return true
+	case <-p.shutdown:
+	case <-resumed:
+	}
+	return false
 }
 
 type drainingKey struct{}

@@ -36,6 +36,8 @@ type operatorPause struct {
 	// released is closed by release, once the consumer may requeue its messages.
 	released <-chan struct{}
 	release  context.CancelFunc
+	// ended is closed when the pause ends.
+	ended chan struct{}
 	// releaseTimer takes the second step if the operator does not. endTimer is nil unless the pause ends by itself.
 	releaseTimer, endTimer *time.Timer
 }
@@ -79,6 +81,7 @@ func (s *PauseSwitch) turnOn(length time.Duration, client string) {
 			Pause:        retrying.Pause{By: retrying.ByOperator, Since: now},
 			released:     released.Done(),
 			release:      release,
+			ended:        make(chan struct{}),
 			releaseTimer: time.AfterFunc(retrying.UnsubscribeAfter, release),
 		}
 		s.resumeErr = nil
@@ -112,6 +115,7 @@ func (s *PauseSwitch) endIfDue() {
 // turnOff ends the current pause. s.mu is held.
 func (s *PauseSwitch) turnOff() {
 	s.current.release()
+	close(s.current.ended)
 	s.current.releaseTimer.Stop()
 	if s.current.endTimer != nil {
 		s.current.endTimer.Stop()
@@ -139,6 +143,17 @@ func (s *PauseSwitch) snapshot() (_ operatorPause, isOn bool) {
 		return operatorPause{}, false
 	}
 	return *s.current, true
+}
+
+// newDrain returns the drain for the current pause. If the switch is off, that drain waits for no step.
+func (s *PauseSwitch) newDrain(shutdown <-chan struct{}) *pauseDrain {
+	if pause, isOn := s.snapshot(); isOn {
+		return &pauseDrain{released: pause.released, resumed: pause.ended, shutdown: shutdown}
+	}
+
+	past := make(chan struct{})
+	close(past)
+	return &pauseDrain{released: past, resumed: past, shutdown: shutdown}
 }
 
 // IsOn reports whether an operator has paused the topic.

@@ -136,7 +136,12 @@ func TestResumeDuringRunningCallsStaysWithinTheWorkers(t *testing.T) {
 		}
 		s.wantHealth(redeliver.HealthOK, s.doc(), "")
 		time.Sleep(time.Hour)
-		if stats := s.Stats(); stats.Handled != 16 || stats.Acked != 16 || s.most != redeliver.DefaultWorkers {
+
+		wantCalls := uint64(16)
+		if s.topic.Broker == "kafka" {
+			wantCalls += 2 * 6 // each resume frees the partitions of the long calls
+		}
+		if stats := s.Stats(); stats.Handled != wantCalls || stats.Acked != 16 || s.most != redeliver.DefaultWorkers {
 			t.Errorf("%d handlers at once, %+v", s.most, stats)
 		}
 	})

@@ -151,14 +151,14 @@ func TestResumeDuringACallDoesNotRepeatIt(t *testing.T) {
 		f.operate("resumed 2 instances", "resume", "--replica", second.monitor)
 		resumedAt := time.Now()
 		f.until("three leases have passed", func() bool { return time.Since(resumedAt) > 3*lease })
-		t.Logf("%d of 20 other messages are done during the call", acked())
+		f.until("the other messages are done", func() bool { return acked() >= 20 })
 
 		close(answerNow)
 		f.until("all messages are done", func() bool { return acked() >= 21 })
 		f.stop()
 		second.stop()
 
-		// The resume begins a rebalance, which waits for a call only for the drain timeout.
+		// After a resume, a call keeps its partition only for the drain timeout.
 		if topology.ManifestOf(f.manifest).Broker != kafkatopology.Name {
 			f.wantAttempts("long", 1)
 		}
