@@ -122,7 +122,7 @@ func (a *app) consumeCommand() *cobra.Command {
 		"leave messages to other instances once the application has been down this long; 0s keeps them")
 	f.Var((*durationFlag)(&c.WaitForBroker), "wait-for-broker", "how long a start waits for an unreachable broker")
 	f.BoolVar(&followsFiles, "follow", true, "apply manifest changes, unless --follow=false")
-	f.StringVar(&listen, "listen", "", "`address` that serves /readyz, /livez, /retries, /pause and /metrics, such as :9090")
+	f.StringVar(&listen, "listen", "", "`address` for /readyz, /livez, /retries, /pause and /metrics, such as :9090")
 	f.String("action-token-file", "",
 		"`file` with the token that lets operators pause, and list and end retries (or set REDELIVER_ACTION_TOKEN)")
 	_ = cmd.MarkFlagRequired("url") // the flag is defined above

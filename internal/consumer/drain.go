@@ -65,7 +65,8 @@ func (c *Consumer) drain() error {
 	defer cancel()
 	closeCtx, cancelClose := context.WithDeadline(context.Background(), deadline)
 	defer cancelClose()
-	cancelTimer := time.AfterFunc(time.Until(startedAt.Add(cancelAfter)), func() { c.cancelHandlers(redeliver.ErrDraining) })
+	cancelAt := startedAt.Add(cancelAfter)
+	cancelTimer := time.AfterFunc(time.Until(cancelAt), func() { c.cancelHandlers(redeliver.ErrDraining) })
 	defer cancelTimer.Stop()
 	await(ctx, finished) // work that still hangs at the deadline ends when the session is closed
 

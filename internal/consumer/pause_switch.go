@@ -189,7 +189,9 @@ func (s *PauseSwitch) Degrade(h *redeliver.Health) {
 }
 
 // State describes the consumer of one work queue, which has the given pauses.
-func (s *PauseSwitch) State(m topology.Manifest, q topology.ManifestQueue, pauses []retrying.Pause) retrying.PauseState {
+func (s *PauseSwitch) State(
+	m topology.Manifest, q topology.ManifestQueue, pauses []retrying.Pause,
+) retrying.PauseState {
 	state := retrying.PauseState{
 		Consumer: s.id, Broker: m.Broker, VHost: m.VHost, Queue: q.Name, Group: q.Reader(), Pauses: pauses,
 	}

@@ -238,7 +238,8 @@ func TestPauseBeforeRunStartsNoCall(t *testing.T) {
 		s.publish("new")
 		manifest, err := redeliver.ParseManifest(s.doc().Encode()) // it is not followed
 		check(t, err)
-		o := s.broker.Client().Attach(consumer.Options{Config: redeliver.Config{Logger: slog.New(slog.DiscardHandler)}, Handler: s})
+		cfg := redeliver.Config{Logger: slog.New(slog.DiscardHandler)}
+		o := s.broker.Client().Attach(consumer.Options{Config: cfg, Handler: s})
 		second := &service{t: t}
 		second.Follower, err = consumer.Follow(t.Context(), manifest, o)
 		check(t, err)

@@ -78,7 +78,9 @@ func (s *Sidecar) handle(ctx context.Context, m *redeliver.Message, closing <-ch
 
 // handleLastDelivery handles a message that SQS would dead-letter after a requeue. So an operator's pause does not end
 // its wait for the application. Only closing does, which is closed when the consumer shuts down.
-func (s *Sidecar) handleLastDelivery(ctx context.Context, m *redeliver.Message, closing <-chan struct{}) redeliver.Outcome {
+func (s *Sidecar) handleLastDelivery(
+	ctx context.Context, m *redeliver.Message, closing <-chan struct{},
+) redeliver.Outcome {
 	for {
 		outcome := s.handle(ctx, m, closing)
 		if !errors.Is(outcome.Err(), consumer.ErrNotAttempted) || !s.pauseSwitch.IsOn() {
