@@ -92,6 +92,32 @@ func (c *cluster) use(ctx context.Context, node int) (err error) {
 	return err
 }
 
+// Drain, Snapshot and Leftovers wait for a leader. JetStream answers no request during an election, which a node that
+// rejoins or a busy machine can cause after the cluster has settled.
+func (c *cluster) Drain(ctx context.Context, d []search.Deployment, found search.FoundFunc) (pending bool, err error) {
+	err = testkit.Await(ctx, func(ctx context.Context) (err error) {
+		pending, err = c.broker.Drain(ctx, d, found)
+		return err
+	})
+	return pending, err
+}
+
+func (c *cluster) Snapshot(ctx context.Context) (snapshot string, err error) {
+	err = testkit.Await(ctx, func(ctx context.Context) (err error) {
+		snapshot, err = c.broker.Snapshot(ctx)
+		return err
+	})
+	return snapshot, err
+}
+
+func (c *cluster) Leftovers(ctx context.Context, d search.Deployment) (problems []string, err error) {
+	err = testkit.Await(ctx, func(ctx context.Context) (err error) {
+		problems, err = c.broker.Leftovers(ctx, d)
+		return err
+	})
+	return problems, err
+}
+
 func (c *cluster) Avoid(ctx context.Context, node int) error { return c.use(ctx, node+1) }
 
 func (c *cluster) AwaitAbsence(ctx context.Context, _ int) error { return c.server.Settle(ctx) }
