@@ -31,7 +31,7 @@
 //	key_*.go       Config.KeyLimit: a few messages of a key at a time
 //	health.go      what is wrong, in words for an operator
 //	failure.go     what is known about failing messages, also while they wait in the broker
-//	operator*.go   listing those messages, and retrying or dead-lettering them on request
+//	operator*.go   listing those messages, retrying or dead-lettering them, the running calls, and finding a message
 //	drain.go       shutdown under one deadline
 //	dead.go        messages of a dead-letter queue, and how they got there
 //
@@ -62,7 +62,8 @@
 //  5. scheduler.mu, under which the [Clock] and Options.OnActivity are called
 //  6. lanes.mu
 //
-// No other lock is taken under Consumer.mu, PauseSwitch.mu, failureLog.mu, strandedSet.mu or batch.mu.
+// No other lock is taken under Consumer.mu, PauseSwitch.mu, failureLog.mu, strandedSet.mu, batch.mu or the lock of the
+// journals.
 //
 // # What this package must not do
 //

@@ -152,6 +152,8 @@ type failureLog struct {
 	// prefix makes the handles unique among all engines.
 	prefix  string
 	handles atomic.Uint64
+	// hasLoggedHang is true from a warning about hung calls until they no longer hang.
+	hasLoggedHang atomic.Bool
 
 	mu sync.Mutex
 	// departures are by [task.key]. Identical messages share a key.

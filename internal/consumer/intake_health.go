@@ -32,22 +32,17 @@ func (in *intake) reportProblems(now time.Time, maxHeld int, fullRemedy string, 
 		reportDegraded("every message has failed since %s (%d calls); check the handler and its dependencies",
 			u.failingSince.Format(time.RFC3339), u.failedCalls)
 	}
-	stuckLimit := initialStuckAfter
-	if in.hasMeasured {
-		stuckLimit = max(stuckAfter, 3*in.handlerTime)
-	}
-	if in.busy == in.workers && now.Sub(in.lastProgress) > stuckLimit {
+	stuckLimit := in.stuckLimit()
+	if in.allWorkersHang(now) {
 		reportDegraded("no handler has returned since %s, and all %d workers are busy; "+
 			"check whether they hang, and set HandlerTimeout",
 			in.lastProgress.Format(time.RFC3339), in.workers)
 	}
-	if n := in.countHungKeys(now.Add(-stuckLimit)); n > 0 {
+	if n := in.countHungKeys(now); n > 0 {
 		reportDegraded("no handler has returned for %s for some keys (%d), so their messages wait; "+
 			"check whether they hang, and set HandlerTimeout", stuckLimit, n)
 	}
-	isStuck := func(t *task) bool { return t != nil && now.Sub(t.startedAt) > stuckLimit+in.batchWait }
-	// A hung batch also blocks idle workers, so report it even if not all workers are busy.
-	if in.batchWait > 0 && in.busy < in.workers && slices.ContainsFunc(in.running, isStuck) {
+	if in.batchHangs(now) {
 		reportDegraded("a batch has not ended for %s; check whether its handler hangs, and set HandlerTimeout", stuckLimit)
 	}
 	if t := in.suspects.running; in.suspects.isolates(t) && !in.policy.countsHandovers() {
@@ -60,6 +55,29 @@ func (in *intake) reportProblems(now time.Time, maxHeld int, fullRemedy string, 
 				"for other keys; check why the first ones fail or hang, or raise Prefetch on all instances", n, in.prefetch)
 		}
 	}
+}
+
+// stuckLimit is how long calls may run before they seem to hang.
+func (in *intake) stuckLimit() time.Duration {
+	if !in.hasMeasured {
+		return initialStuckAfter
+	}
+	return max(stuckAfter, 3*in.handlerTime)
+}
+
+// callsHang is the rule by which health, the log and operators' commands report hung calls.
+func (in *intake) callsHang(now time.Time) bool {
+	return in.allWorkersHang(now) || in.batchHangs(now) || in.countHungKeys(now) > 0
+}
+
+func (in *intake) allWorkersHang(now time.Time) bool {
+	return in.busy == in.workers && now.Sub(in.lastProgress) > in.stuckLimit()
+}
+
+// batchHangs reports a hung batch while not all workers are busy. Such a batch blocks the idle workers too.
+func (in *intake) batchHangs(now time.Time) bool {
+	isStuck := func(t *task) bool { return t != nil && now.Sub(t.startedAt) > in.stuckLimit()+in.batchWait }
+	return in.batchWait > 0 && in.busy < in.workers && slices.ContainsFunc(in.running, isStuck)
 }
 
 // String names the limit for an operator.

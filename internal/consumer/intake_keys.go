@@ -163,15 +163,15 @@ func (in *intake) takeForShutdown() []*task {
 	return in.keys.take(func(t *task) bool { return isFirst[t] || t.blocksReading })
 }
 
-// countHungKeys counts the keys with waiting tasks whose slots have all been taken since before the given time.
-func (in *intake) countHungKeys(since time.Time) (n int) {
+// countHungKeys counts the keys with waiting tasks whose slots are all taken by calls that seem to hang.
+func (in *intake) countHungKeys(now time.Time) (n int) {
 	if in.keys.count == 0 {
 		return 0
 	}
 
 	hungCalls := map[string]int{}
 	for _, t := range in.running {
-		if t != nil && t.limitKey != "" && t.startedAt.Before(since) {
+		if t != nil && t.limitKey != "" && now.Sub(t.startedAt) > in.stuckLimit() {
 			hungCalls[t.limitKey]++
 		}
 	}

@@ -3,6 +3,7 @@ package consumer
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -181,13 +182,21 @@ func (p *Policy) withoutWait(a Action) Action {
 
 // RetrySources implements [retrying.Provider].
 func (s *Shards) RetrySources() (sources []retrying.Source) {
-	for _, engine := range s.engines {
-		if !engine.policy().NeverGivesUp { // it consumes dead letters
-			sources = append(sources, engine)
-		}
+	for _, engine := range s.workEngines() {
+		sources = append(sources, engine)
 	}
 	return sources
 }
 
+// workEngines returns the engines, unless they consume dead letters.
+func (s *Shards) workEngines() []*Consumer {
+	return slices.DeleteFunc(slices.Clone(s.engines), func(c *Consumer) bool { return c.policy().NeverGivesUp })
+}
+
 // RetrySources implements [retrying.Provider].
-func (f *Follower) RetrySources() []retrying.Source { return f.shards().RetrySources() }
+func (f *Follower) RetrySources() (sources []retrying.Source) {
+	for _, engine := range f.shards().workEngines() {
+		sources = append(sources, followedEngine{engine, f})
+	}
+	return sources
+}

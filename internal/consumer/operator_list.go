@@ -42,7 +42,7 @@ func (c *Consumer) FailingAfter(after string) (retrying.Queue, []retrying.Messag
 		return cmp.Or(a.DueAt.Compare(b.DueAt), cmp.Compare(a.Handle, b.Handle))
 	})
 
-	queue := c.describeQueue()
+	queue := c.Describe()
 	queue.Unlisted += beyond
 	queue.Total = earlier + len(messages) + queue.Unlisted
 	queue.Next = last
@@ -52,9 +52,9 @@ func (c *Consumer) FailingAfter(after string) (retrying.Queue, []retrying.Messag
 // compareHandles orders the handles of one engine by their numbers.
 func compareHandles(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) }
 
-// describeQueue describes the queue. Unlisted counts the departures that have no record, and the inherited tasks. Some
-// of those may never have failed, so an operator must not act on them.
-func (c *Consumer) describeQueue() retrying.Queue {
+// Describe implements [retrying.Inspector]. Unlisted counts the departures that have no record, and the inherited tasks.
+// Some of those may never have failed, so an operator must not act on them.
+func (c *Consumer) Describe() retrying.Queue {
 	departures, unrecorded := c.failures.waiting(c.clock.Now())
 	load := c.scheduler.load()
 	unsettled := load.held + load.queued + load.limited + load.busy + c.waitingInLanes()
@@ -65,13 +65,21 @@ func (c *Consumer) describeQueue() retrying.Queue {
 		}
 	}
 
-	full, _ := c.scheduler.describeFull(c.cfg.MaxHeld, c.fullRemedy())
-	return retrying.Queue{
-		Broker: c.manifest.Broker, VHost: c.manifest.VHost, Topic: c.manifest.Topic, Queue: c.queue.Name,
-		Unlisted: unrecorded + load.inherited, AcceptsActions: c.cfg.ActionToken != nil,
-		Unsettled: unsettled, Delivered: c.counters.delivered.Load(), Full: full, Group: c.queue.Reader(),
-		Policy: c.policy().description, Pauses: c.pauses(),
-	}
+	queue := c.identify()
+	queue.Unlisted = unrecorded + load.inherited
+	queue.AcceptsActions = c.cfg.ActionToken != nil
+	queue.Unsettled = unsettled
+	queue.Delivered = c.counters.delivered.Load()
+	queue.Full, _ = c.scheduler.describeFull(c.cfg.MaxHeld, c.fullRemedy())
+	queue.Policy = c.policy().description
+	queue.Pauses = c.pauses()
+	return queue
+}
+
+// identify returns the queue with only its names.
+func (c *Consumer) identify() retrying.Queue {
+	m := &c.manifest
+	return retrying.Queue{Broker: m.Broker, VHost: m.VHost, Topic: m.Topic, Queue: c.queue.Name, Group: c.queue.Reader()}
 }
 
 // describeFailing describes the failing messages whose handles are selected, in this process and in the broker.

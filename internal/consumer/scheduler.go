@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -27,6 +28,8 @@ type scheduler struct {
 	takesTurns bool
 	// sharedPolicy is the intake's policy, for readers without the lock.
 	sharedPolicy atomic.Pointer[Policy]
+	// journal remembers the outcomes, and needs no lock. It is nil without an action token.
+	journal *retrying.Journal
 
 	mu sync.Mutex
 	in intake
@@ -85,6 +88,7 @@ func (c *Consumer) newScheduler(o Options, p *Policy) *scheduler {
 	}}
 	q.usePolicy(p)
 	q.onKeyBacklog = c.noteKeyStall
+	q.journal = c.openJournal(o)
 	if o.Clock == nil || o.TakesTurns {
 		q.onSurplus = func(t *task) { c.requeue(t, errSurplus, 0) }
 	}

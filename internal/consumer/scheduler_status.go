@@ -115,6 +115,60 @@ func (q *scheduler) stranded() (list []redeliver.Stranded) {
 	return list
 }
 
+func (q *scheduler) callsHang() bool {
+	now := q.clock.Now()
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.in.callsHang(now)
+}
+
+// calls lists the running handler calls.
+func (q *scheduler) calls() (calls []retrying.Call, hang bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	now := q.clock.Now() // under the lock, so that no call begins later
+	for _, t := range q.in.running {
+		if t != nil {
+			calls = append(calls, callOf(t, now))
+		}
+	}
+	return calls, q.in.callsHang(now)
+}
+
+// eachDelivery is [scheduler.eachTask] for a search. It tells running tasks from waiting ones, and adds the tasks whose
+// dead letter waits to be published again. The time of a running task is the start of its call.
+func (q *scheduler) eachDelivery(visit func(t *task, place retrying.Place, at time.Time)) {
+	var running map[*task]bool
+	q.eachTask(func(t *task, place retrying.Place, dueAt time.Time) {
+		if running == nil {
+			running = q.in.runningSet()
+		}
+
+		if running[t] {
+			visit(t, retrying.Running, t.startedAt)
+		} else {
+			visit(t, place, dueAt)
+		}
+	})
+
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, x := range q.in.held.heap {
+		if !x.next.Fate.waits() {
+			visit(x.task, retrying.InConsumer, time.Time{})
+		}
+	}
+}
+
+func (in *intake) runningSet() map[*task]bool {
+	set := make(map[*task]bool, in.busy)
+	for _, t := range in.running {
+		set[t] = true
+	}
+	return set
+}
+
 // eachTask calls visit, under the lock, for each task that is going to reach a handler or has reached one.
 func (q *scheduler) eachTask(visit func(t *task, place retrying.Place, dueAt time.Time)) {
 	q.mu.Lock()

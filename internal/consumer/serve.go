@@ -267,6 +267,8 @@ const lateChecks = 16
 func (c *Consumer) awaitSessionEnd(ctx context.Context, s *session) bool {
 	ticker := time.NewTicker(max(time.Millisecond, c.policy().MaxUnacked/lateChecks))
 	defer ticker.Stop()
+	hangChecks := time.NewTicker(hangCheckInterval)
+	defer hangChecks.Stop()
 	renewRequested := s.renewRequested
 	for {
 		select {
@@ -280,6 +282,8 @@ func (c *Consumer) awaitSessionEnd(ctx context.Context, s *session) bool {
 			c.closeInBackground(s) // this makes Receive return
 		case <-ticker.C:
 			c.requeueLate(s)
+		case <-hangChecks.C:
+			c.warnOfHungCalls()
 		}
 	}
 }

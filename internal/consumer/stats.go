@@ -81,18 +81,31 @@ func (c *Consumer) emitFor(t *task, e redeliver.Event) {
 
 // messageAttrs returns the attributes of a log line about a message. Each of its ids finds the message's dead letter.
 func messageAttrs(t *task, more ...any) []any {
-	id := t.Message.ID
-	if id == "" && t.Receipt != "" {
+	if t.Message.ID == "" && t.Receipt != "" {
 		more = append(more, "receipt", t.Receipt)
-		if namer, ok := t.session.Session.(CopyNamer); ok {
-			id = namer.CopyID(t.Receipt)
-		}
 	}
-
-	if published := topology.HeaderText(t.Message.Headers[topology.HeaderMessageID]); published != "" && published != id {
+	if published := publishedID(t); published != "" {
 		more = append(more, "published_id", keptText(published))
 	}
-	return append([]any{"message_id", id, "retry_count", t.retries()}, more...)
+	return append([]any{"message_id", loggedID(t), "retry_count", t.retries()}, more...)
+}
+
+// loggedID returns the message's id, or else the id that its dead letter would get.
+func loggedID(t *task) string {
+	if t.Message.ID == "" && t.Receipt != "" {
+		if namer, ok := t.session.Session.(CopyNamer); ok {
+			return namer.CopyID(t.Receipt)
+		}
+	}
+	return t.Message.ID
+}
+
+// publishedID returns the publisher's id, if the message has another id.
+func publishedID(t *task) string {
+	if id := topology.HeaderText(t.Message.Headers[topology.HeaderMessageID]); id != t.Message.ID {
+		return id
+	}
+	return ""
 }
 
 // noteUndecodable counts an outcome that parks a message because its body does not decode.
@@ -104,6 +117,7 @@ func (c *Consumer) noteUndecodable(o redeliver.Outcome) {
 
 // noteWait counts, logs and emits an event for a message that begins to wait.
 func (c *Consumer) noteWait(t *task, a Action) {
+	c.recordOutcome(t, &a)
 	isDebug := c.log.Enabled(context.Background(), slog.LevelDebug)
 	switch a.Fate {
 	case FateHopped:
@@ -130,9 +144,12 @@ func (c *Consumer) noteWait(t *task, a Action) {
 	}
 }
 
+var errTimeoutNear = errors.New("the broker's consumer timeout was near")
+
 // noteSettled counts, logs and emits an event for a settled message.
 func (c *Consumer) noteSettled(t *task, a Action) {
 	if a.IsEarly {
+		c.recordReturn(t, errTimeoutNear)
 		c.counters.handedBack.Add(1)
 		attrs := messageAttrs(t, "held", c.clock.Now().Sub(t.Received), "verb", a.Verb.String())
 		if a.Target != nil {
@@ -146,6 +163,9 @@ func (c *Consumer) noteSettled(t *task, a Action) {
 	}
 	if a.Verb == VerbPublish {
 		c.health.markHealthy(a.Target.Name)
+	}
+	if !a.Fate.waits() { // a wait was recorded when it began
+		c.recordOutcome(t, &a)
 	}
 	switch a.Fate {
 	case FateRetried, FateDeferred, FateHopped:
@@ -192,6 +212,7 @@ func (c *Consumer) noteHandedBack(t *task, reason error) {
 		c.log.Error("requeued a dead letter that a policy's delivery limit may drop", messageAttrs(t, "reason", reason)...)
 	}
 
+	c.recordReturn(t, reason)
 	c.counters.handedBack.Add(1)
 	c.emitFor(t, redeliver.Event{Kind: redeliver.EventHandedBack, Err: reason})
 }
@@ -257,6 +278,7 @@ func (c *Consumer) drop(t *task, reason error) {
 			c.log.Debug("outcome dropped: the session of its delivery has ended", messageAttrs(t)...)
 		}
 	}
+	c.recordReturn(t, reason)
 	c.emitFor(t, redeliver.Event{Kind: redeliver.EventDropped, Err: reason})
 	c.nextInLane(t, Action{})
 }

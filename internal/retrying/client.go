@@ -30,6 +30,8 @@ const (
 type Client struct {
 	// Token, if set, returns the token. It is sent only to an address that has asked for it.
 	Token func() (string, error)
+	// Query narrows what List returns.
+	Query Query
 
 	url *url.URL
 	// address is the host and port to connect to.
@@ -103,8 +105,7 @@ func (c *Client) List(ctx context.Context) (Report, error) {
 	sendsToken := c.Token != nil && c.wantsToken.Load()
 	report, err := c.list(ctx, sendsToken, "")
 
-	asksForToken := func(q Queue) bool { return q.NeedsToken && q.AcceptsActions }
-	needsToken := errors.Is(err, ErrWrongToken) || slices.ContainsFunc(report.Queues, asksForToken)
+	needsToken := errors.Is(err, ErrWrongToken) || slices.ContainsFunc(report.Queues, c.Query.needsToken)
 	if needsToken && !sendsToken && c.Token != nil {
 		c.wantsToken.Store(true)
 		report, err = c.list(ctx, true, "")
@@ -145,11 +146,13 @@ func (c *Client) list(ctx context.Context, sendsToken bool, after string) (repor
 	}
 
 	page := *c.url
+	values := page.Query()
 	if after != "" {
-		query := page.Query()
-		query.Set(afterParameter, after)
-		page.RawQuery = query.Encode()
+		values.Set(afterParameter, after)
+	} else {
+		c.Query.addTo(values)
 	}
+	page.RawQuery = values.Encode()
 
 	answer, err := c.send(ctx, http.MethodGet, &page, token, nil)
 	if err == nil && (json.Unmarshal(answer, &report) != nil || report.Time.IsZero()) {

@@ -3,6 +3,8 @@
 //
 // GET /retries answers with a [Report], which has only counts unless the request has the bearer token.
 // GET /retries?after=NEXT answers with a queue's next page.
+// GET /retries?only=calls answers without messages.
+// GET /retries?id=ID answers with the messages that have that id, failing or not, and with their [History].
 // POST /retries takes a [Request] and that token, and answers with a [Response]. Neither contains a body or a header
 // of a message.
 package retrying
@@ -60,6 +62,10 @@ type Queue struct {
 	Full string `json:"full,omitempty"`
 	// Pauses says who has paused the consumer. It is empty if the consumer runs.
 	Pauses []Pause `json:"pauses,omitempty"`
+	// Calls is nil if the process is too old to report its calls.
+	Calls *Calls `json:"calls,omitempty"`
+	// History is set if the request names an id, unless the process is too old.
+	History *History `json:"history,omitempty"`
 }
 
 // Place says where a message waits.
@@ -80,10 +86,19 @@ const (
 	InBroker Place = "broker"
 )
 
+// These places occur only in the answer for an id.
+const (
+	// Running: a worker has the message. [Due] then says that a message waits for a worker.
+	Running Place = "running"
+	// BehindKey: the message waits for an earlier message with its ordering key.
+	BehindKey Place = "behind_key"
+)
+
 // IsInProcess reports whether the reporting process has the message.
 func (p Place) IsInProcess() bool { return p != InHoldQueue && p != InBroker }
 
-// Message is a message that has failed and has retries left.
+// Message is a message that has failed and has retries left. In the answer for an id, it need not have failed, and
+// then has no handle.
 type Message struct {
 	// Handle identifies the message in a [Request] to the same process. No other process uses the same handle. It stays
 	// the same over further attempts in that process.
@@ -112,6 +127,8 @@ type Message struct {
 	LastFailedAt  time.Time `json:"last_failed_at,omitzero"`
 	// DueAt is when the next attempt is due.
 	DueAt time.Time `json:"due_at"`
+	// StartedAt is when the call began, if Place is [Running].
+	StartedAt time.Time `json:"started_at,omitzero"`
 
 	Place Place `json:"place"`
 	// HoldQueue is set if Place is [InHoldQueue].

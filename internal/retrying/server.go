@@ -103,18 +103,22 @@ func Serve(w http.ResponseWriter, r *http.Request, sources []Source) {
 func reportFor(r *http.Request, sources []Source) Report {
 	report := Report{Time: time.Now(), Queues: []Queue{}, Messages: []Message{}}
 	after := r.URL.Query().Get(afterParameter)
+	query := queryOf(r.URL.Query())
 	for _, s := range sources {
 		list := s.Failing
-		if after != "" {
-			pager, isPager := s.(Pager)
-			if !isPager || !strings.HasPrefix(after, s.Instance()) {
-				continue
-			}
+		switch pager, isPager := s.(Pager); {
+		case query.isNarrow():
+			list = func() (Queue, []Message) { return inspect(r, s, query) }
+		case after == "":
+		case isPager && strings.HasPrefix(after, s.Instance()):
 			list = func() (Queue, []Message) { return pager.FailingAfter(after) }
+		default:
+			continue
 		}
 
 		queue, messages := list()
 		queue.Instance = s.Instance()
+		queue.Calls = callsFor(r, s)
 
 		if len(messages) == 0 || authorize(r, s) == nil {
 			report.Messages = append(report.Messages, messages...)
