@@ -35,8 +35,11 @@ With --all-vhosts, it covers every RabbitMQ vhost that the user can see.
 
 Work that does not flow is a problem: a backlog without consumers, a paused consumer, messages
 without an ack for a minute, or many failures and no success. A pause in the manifest is no problem.
-Retries alone are no problem either. If the broker cannot count them, pass --replica. A note then
-also names the instances that run another retry policy than the manifest's.
+Retries alone are no problem either.
+
+With --replica, status also asks the instances. It counts their retries, and shows their pauses and
+any other retry policy than the manifest's. It counts their running calls, and lists the oldest if
+it has their token.
 
 ` + namesHelp + `
 
@@ -79,6 +82,10 @@ or parked queue. To count those messages with exit code 0, use redeliver dlq lis
 				}
 				return a.serveStatus(cmd.Context(), args, listen, interval, acknowledged)
 			}
+			var err error
+			if a.replicas, err = a.replicasWithToken(cmd); err != nil {
+				return err
+			}
 			read, err := a.statusesOf(cmd.Context(), args)
 			if err != nil {
 				return err
@@ -102,6 +109,7 @@ or parked queue. To count those messages with exit code 0, use redeliver dlq lis
 	cmd.Flags().StringVar(&listen, "listen", "", "`address` that serves /metrics and /backlog/TOPIC, such as :9464")
 	cmd.Flags().StringArrayVar(&acknowledged, "acknowledge", nil, "with --listen, accept hazards with this `name`")
 	a.addReplicaFlag(cmd)
+	addActionTokenFlag(cmd)
 	return a.addDiscoveryFlags(cmd)
 }
 

@@ -117,12 +117,15 @@ func (a *app) drawStatus(v ops.Status) string {
 	if v.Retrying+v.MaybeRetrying > 0 {
 		fmt.Fprintf(&b, "  retrying or delayed: %s\n", retryingText(v))
 	}
+	b.WriteString(a.drawCalls(v.Calls))
+	b.WriteString(a.drawPauses(v.Pauses))
 	for _, text := range v.NeedsAttention {
 		fmt.Fprintf(&b, "  %s %s\n", a.styled(red, "!"), sanitize(text))
 	}
 	// If the broker counts acks, a stall gets a problem of its own, so slow jobs are no reason for doubt.
 	mayAllFail := v.MaybeRetrying > 0 && v.Queues[0].Acked == nil
-	if len(v.NeedsAttention) == 0 && len(v.Unchecked) == 0 && v.Retrying == 0 && !mayAllFail {
+	hasOwnPauses := len(v.Pauses) > 0 && !v.Paused
+	if len(v.NeedsAttention) == 0 && len(v.Unchecked) == 0 && v.Retrying == 0 && !mayAllFail && !hasOwnPauses {
 		fmt.Fprintf(&b, "  %s\n", a.styled(green, "no problems found"))
 	}
 	for _, text := range v.Unchecked {

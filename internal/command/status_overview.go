@@ -20,9 +20,9 @@ func (a *app) drawOverview(statuses []ops.Status) string {
 	t := table{
 		hideEmptyColumns: true, head: []string{
 			"", "TOPIC", "MESSAGES", "CONSUMERS", "RETRYING/DELAYED", "DEAD-LETTERED",
-			"PARKED",
+			"PARKED", "RUNNING", "OLDEST CALL", "PAUSED BY",
 		},
-		alignRight: map[int]bool{2: true, 3: true, 4: true, 5: true, 6: true},
+		alignRight: map[int]bool{2: true, 3: true, 4: true, 5: true, 6: true, 7: true, 8: true},
 	}
 	var problems []string
 	// isListed removes duplicate problems, which occur if topics share a queue.
@@ -59,8 +59,16 @@ func (a *app) drawOverview(statuses []ops.Status) string {
 		if v.Group != "" {
 			name += " (group " + sanitize(v.Group) + ")"
 		}
+		var running, oldest cell
+		if v.Calls != nil {
+			running.text = ops.FormatCount(v.Calls.Count)
+		}
+		if v.Calls != nil && v.Calls.Count > 0 {
+			oldest.text = secondsText(v.Calls.OldestSeconds)
+		}
 		t.add(mark, cell{text: name}, depthCell(v, topology.RoleWork, plain), consumers, retrying,
-			depthCell(v, topology.RoleDeadLetter, red), depthCell(v, topology.RoleParked, red))
+			depthCell(v, topology.RoleDeadLetter, red), depthCell(v, topology.RoleParked, red),
+			running, oldest, cell{pausersText(v.Pauses), yellow})
 		addProblems(a.styled(red, "!"), prefix, v.NeedsAttention)
 		addProblems(a.styled(yellow, "not checked:"), prefix, v.Unchecked)
 	}

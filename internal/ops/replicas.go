@@ -27,6 +27,8 @@ type Replicas struct {
 
 	// listsAll is false if each replica's first page will do.
 	listsAll bool
+	// query narrows the replicas' answers.
+	query retrying.Query
 }
 
 // report is what a replica says about one message.

@@ -27,6 +27,9 @@ type Status struct {
 	// one place. MaybeRetrying counts further unacked messages, which the broker cannot tell from running messages.
 	Retrying      int64 `json:"retrying"`
 	MaybeRetrying int64 `json:"maybe_retrying"`
+	// Calls is nil unless a replica has reported its handler calls. Pauses are those of the replicas.
+	Calls  *RunningCalls   `json:"running_calls,omitempty"`
+	Pauses []InstancePause `json:"pauses,omitempty"`
 	// ConsumerUnit is what [Queue.Consumers] counts. One client can have many subscriptions or pull requests.
 	ConsumerUnit string `json:"consumer_unit"`
 	// Refusal says why the broker refuses new messages, if it is known to.
@@ -145,8 +148,7 @@ func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
 			s.Unchecked = append(s.Unchecked, q.UncheckedReason)
 		}
 		if q.Role == topology.RoleWork && hasBacklog(*q) && !isAtWaitingLimit(m, *q) && q.Acked != nil && *q.Acked == 0 {
-			s.Notes = append(s.Notes, fmt.Sprintf("work queue %q has a backlog, and its consumers acked nothing in the last few "+
-				"seconds. If their health check reports that they are full: %s", q.Name, brokers.RetryBacklogAdvice(m)))
+			s.Notes = append(s.Notes, backlogNote(*q))
 		}
 		if q.Role == topology.RoleWork && m.Paused && q.Consumers != nil && *q.Consumers > 0 {
 			s.Notes = append(s.Notes, fmt.Sprintf("the topic is paused, and the broker still lists consumers of work queue "+
@@ -158,6 +160,16 @@ func NewStatus(m topology.Manifest, queues []Queue, notes ...string) Status {
 		}
 	}
 	return s
+}
+
+// backlogNote gives no advice, because the broker cannot tell hung calls from consumers that are full of retries.
+func backlogNote(q Queue) string {
+	return fmt.Sprintf("work queue %q has a backlog, and its consumers acked nothing in the last few seconds. To see "+
+		"whether their calls hang or they are full, check their health or add --replica.", q.Name)
+}
+
+func noConsumersText(q Queue) string {
+	return fmt.Sprintf("work queue %q has %s and no consumers", q.Name, MessageCount(*q.Messages))
 }
 
 // ReportRefusal adds the reason why the broker refuses new messages, unless it is "". The error is that of the check.
@@ -229,7 +241,7 @@ func listProblems(m topology.Manifest, queues []Queue) []string {
 		switch q.Role {
 		case topology.RoleWork:
 			if hasMessages && !m.Paused && q.Consumers != nil && *q.Consumers == 0 {
-				addProblem("work queue %q has %s and no consumers", q.Name, MessageCount(*q.Messages))
+				addProblem("%s", noConsumersText(q))
 			}
 			if isAtWaitingLimit(m, q) {
 				addProblem("the consumers of work queue %q are full of messages that wait for a retry (%s unacked), "+

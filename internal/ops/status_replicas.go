@@ -2,16 +2,18 @@ package ops
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
 // CountRetries adds what the replicas know to the statuses with unacked messages: how many wait, and which replicas are
-// full. The messages of a replica that does not answer stay in [Status.MaybeRetrying]. It also notes the replicas that
-// run another retry policy than the manifest's. The error is about an invalid address.
+// full. The messages of a replica that does not answer stay in [Status.MaybeRetrying]. To every status it adds the
+// replicas' running calls, their pauses, and any other retry policy that they run. The error is about an invalid address.
 func (r Replicas) CountRetries(ctx context.Context, manifests []topology.Manifest, statuses []Status) error {
 	if len(r.Addresses) == 0 {
 		return nil
@@ -21,9 +23,11 @@ func (r Replicas) CountRetries(ctx context.Context, manifests []topology.Manifes
 	defer cancel()
 
 	var group errgroup.Group
-	var policies []runningPolicy
+	var all *survey
 	group.Go(func() (err error) {
-		policies, err = r.runningPolicies(ctx)
+		withoutMessages := r
+		withoutMessages.query.OnlyCalls = true
+		all, err = withoutMessages.findAll(ctx, topology.Manifest{}, func(retrying.Queue) bool { return true })
 		return err
 	})
 	for i := range statuses {
@@ -44,12 +48,30 @@ func (r Replicas) CountRetries(ctx context.Context, manifests []topology.Manifes
 			return err
 		})
 	}
-	err := group.Wait()
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	defer all.close()
 
 	for i := range statuses {
-		statuses[i].Notes = append(statuses[i].Notes, policyNotes(manifests[i], policies)...)
+		statuses[i].addInstances(r, manifests[i], all)
 	}
-	return err
+	return nil
+}
+
+// addInstances adds what the replicas say about themselves.
+func (s *Status) addInstances(r Replicas, m topology.Manifest, all *survey) {
+	queues := all.queuesOf(m)
+	unanswered := all.unanswered()
+
+	s.addCalls(r, m, queues)
+	s.addPauses(m, queues, len(unanswered) == 0)
+	s.Notes = append(s.Notes, policyNotes(m, queues)...)
+
+	if len(unanswered) > 0 {
+		s.Notes = append(s.Notes, fmt.Sprintf("there is no answer from %s, so calls and pauses may be missing.",
+			instanceList(unanswered)))
+	}
 }
 
 func hasUnacked(q Queue) bool { return q.Unacked != nil && *q.Unacked > 0 }

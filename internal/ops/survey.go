@@ -199,6 +199,7 @@ func (s *survey) ask(ctx context.Context) {
 	for _, seed := range s.seeds {
 		for _, client := range seed.Resolve(ctx, net.DefaultResolver.LookupIP) {
 			client.Token = s.Token
+			client.Query = s.query
 			answers = append(answers, &answer{client: client})
 		}
 	}
