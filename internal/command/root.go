@@ -189,7 +189,7 @@ func (a *app) root() *cobra.Command {
 		a.failedQueueCommand(parkedKind), a.retriesCommand(), a.graphCommand(), a.manifestCommand(),
 		a.permissionsCommand(), a.scheduleCommand(), a.importCommand(), a.uiCommand(), a.versionCommand(),
 		a.consumeCommand(), a.devCommand(), a.publishCommand(), a.planCommand(),
-		a.pauseCommand(), a.resumeCommand(),
+		a.pauseCommand(), a.resumeCommand(), a.findCommand(),
 		a.addConnectionFlags(&cobra.Command{Use: "connection", Short: "How to connect to a broker", Long: connectionLong}),
 	)
 	a.addSelectorFlags(root)

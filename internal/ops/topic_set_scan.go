@@ -45,6 +45,8 @@ type setScan struct {
 	each func(*Message) error
 	// remember, if set, receives the messages that can be replayed.
 	remember func(*setQueue, *topology.Manifest, *Message) (isCopy bool)
+	// matched, if set, receives each matching message with its queue.
+	matched func(*setQueue, *Message)
 }
 
 // queueScan is the result of one queue. In matches, nil stands for an unknown topic.
@@ -153,6 +155,9 @@ func (s *TopicSet) scanQueue(ctx context.Context, q *setQueue, how *setScan, pro
 
 		msg.failedIn = topic
 		scan.matches[topic]++
+		if how.matched != nil {
+			how.matched(q, msg)
+		}
 		return true
 	}
 	each := func(msg *Message) error {
