@@ -182,6 +182,10 @@ func cumulative(progress func(transfer.Report)) ops.SetProgress {
 
 // overlaps reports whether two jobs could hide messages from each other. All sets have the same, empty queueID.
 func (t target) overlaps(other target) bool {
+	if t.isSearch || other.isSearch {
+		return slices.ContainsFunc(t.searched, other.covers) || slices.ContainsFunc(other.searched, t.covers)
+	}
+
 	return t.queueID == other.queueID ||
 		t.set != nil && t.set.Has(other.place, other.name) ||
 		other.set != nil && other.set.Has(t.place, t.name)

@@ -28,6 +28,7 @@ const (
 	actionReplay   action = "replay"
 	actionExport   action = "export"
 	actionPurge    action = "purge"
+	actionFind     action = "find"
 	// These two are for waiting retries.
 	actionRetry      action = "retry"
 	actionDeadLetter action = "dead-letter"
@@ -63,6 +64,9 @@ type target struct {
 	// set is the queues of a job across all topics. Such a job has no queueID and no manifest.
 	set     *ops.TopicSet
 	members []topology.Manifest // the topics of set
+	// isSearch says that the job finds a message. Such a job has only searched, the queues that it may scan.
+	isSearch bool
+	searched []queueID
 }
 
 // jobView is a job's state as the API returns it. A job is a background scan, replay, export or purge of one queue. The
@@ -114,6 +118,8 @@ type result struct {
 	Messages    []messageView `json:"messages,omitempty"`
 	// Topics has the counts of a job across all topics.
 	Topics []topicCountView `json:"topics,omitempty"`
+	// Trace is the answer of a search for a message.
+	Trace *ops.Trace `json:"trace,omitempty"`
 	// Patch has the changes of a replay's patch.
 	Patch *ops.PatchView `json:"patch,omitempty"`
 	// Unanswered is how many replicas did not answer, so that their retries are missing.
@@ -192,7 +198,7 @@ func (s *Server) start(owner tab, t target, view jobView, run jobFunc) (jobView,
 		var r result
 		var topic ops.Topic
 		var err error
-		if t.set == nil {
+		if t.set == nil && !t.isSearch {
 			topic, err = s.cfg.Source.Open(ctx, t.manifest)
 		}
 		if err == nil {
@@ -214,7 +220,9 @@ func (s *Server) start(owner tab, t target, view jobView, run jobFunc) (jobView,
 
 func (j *job) busyError() *apiError {
 	problem := j.title() + " already has a running job"
-	if j.set != nil {
+	if j.isSearch {
+		problem = `"Find message" is running, and may scan the same queues`
+	} else if j.set != nil {
 		problem = `"Recover all topics" already has a running job on dead letters`
 		if j.role == topology.RoleParked {
 			problem = `"Recover all topics" already has a running job on parked messages`
@@ -334,6 +342,9 @@ func (js *jobs) latest(queue queueID) (jobView, bool) {
 	js.mu.Lock()
 	defer js.mu.Unlock()
 	for _, j := range slices.Backward(js.all) {
+		if j.isSearch {
+			continue
+		}
 		if v := j.view; j.queueID == queue && (v.State == stateRunning || v.isConfirmed && v.Action.writes()) {
 			return v, true
 		}

@@ -61,6 +61,8 @@ type topicRow struct {
 	Retrying      int64  `json:"retrying"`
 	MaybeRetrying int64  `json:"maybe_retrying"`
 	ConsumerUnit  string `json:"consumer_unit"`
+	// HasHoldQueues says that a search for a message can read hold queues.
+	HasHoldQueues bool `json:"has_hold_queues,omitempty"`
 	// First and Last are the oldest and newest samples of the topic's recent message counts.
 	First sample `json:"first"`
 	Last  sample `json:"last"`
@@ -87,6 +89,7 @@ func (s *Server) overview(r *http.Request) (overviewView, *apiError) {
 			Acked:     sumByRole(t.status, topology.RoleWork, func(q ops.Queue) *float64 { return q.Acked }),
 			First:     t.history[0], Last: t.history[len(t.history)-1],
 		}
+		row.HasHoldQueues = len(t.manifest.HoldQueues) > 0
 		for _, q := range t.status.Queues {
 			row.Queues = append(row.Queues, q.Name)
 			if q.Shared {

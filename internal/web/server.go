@@ -103,6 +103,8 @@ func New(ctx context.Context, cfg Config) *Server {
 	api.Handle("POST /api/jobs/{id}/saved", endpoint(s.markSaved))
 	api.Handle("POST /api/jobs/{id}/purge", endpoint(s.purgeExported))
 
+	s.routeInstances(api)
+
 	mux := http.NewServeMux()
 	mux.Handle("/api/", s.authorize(api))
 	mux.HandleFunc("/", serveAsset)

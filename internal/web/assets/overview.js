@@ -2,6 +2,7 @@
 
 import { progress } from './action.js';
 import { h, redraw } from './dom.js';
+import { finder } from './find.js';
 import { count, duration, empty, name, needsAttention, notes, number, retrying, sentence, sharedBadge, signed, splitProblem } from './parts.js';
 import { listing } from './table.js';
 
@@ -40,6 +41,7 @@ export function overview({ topics, discovered, notes: remarks, all_topics_job: j
       h('a', { id: 'recover', href: '#/all/dead_letter' }, 'Recover all topics'),
       h('input', { type: 'search', value: search, oninput, placeholder: 'Search topics and queues', 'aria-label': 'Search topics and queues', spellcheck: 'false' })),
     job?.state === 'running' && h('div.notice', h('a', { href: '#/all/' + job.role }, 'A job is running on all topics'), progress(job)),
+    finder('', topics.some((t) => t.has_hold_queues)),
     h('section.panel',
       matches.length === 0
         ? empty('No matches', h('p', 'No topic or queue has “', search, '” in its name.'))

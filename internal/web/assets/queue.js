@@ -6,6 +6,7 @@ import { linkTo, settingsOf, showsLink, updateAddress } from './address.js';
 import { runJob } from './api.js';
 import { h, redraw } from './dom.js';
 import { asRequest, describe, field, idField, isEdited, isSet, resolved, timeFields, typedFilter, untyped } from './filter.js';
+import { findIn } from './find.js';
 import { fieldOf, groupingFields, groupTable, label, timeOf } from './groups.js';
 import { knownID, message } from './message.js';
 import { ago, clock, count, due, empty, gaps, name, notes, notice, number, panel, sentence } from './parts.js';
@@ -319,6 +320,12 @@ function groups(s, running) {
     notes(s.summary.notes));
 }
 
+// findButton offers to look elsewhere for the one ID that a queue lacks.
+function findButton(t, { ids, id_list: list }) {
+  const id = ids?.[0] ?? list?.match(/^\s*([^\s,;]+)\s*$/)?.[1];
+  return id && h('button', { id: 'find-elsewhere', onclick: () => findIn(t.id, id) }, 'Find what happened to it');
+}
+
 function messages(t, s, running) {
   const messageColumns = [
     [''], ['Message ID', knownID], ['>Attempts', (m) => m.attempts],
@@ -346,7 +353,7 @@ function messages(t, s, running) {
   return panel('Messages', extent,
     s.list.outdated && notice('warn', 'This list is from before the last action: some of these messages have left'),
     all.length === 0
-      ? empty(group || s.filter.ids || s.filter.keys ? 'These messages are no longer here' : 'No messages found')
+      ? empty(group || s.filter.ids || s.filter.keys ? 'These messages are no longer here' : 'No messages found', findButton(t, s.filter))
       : h('div.split', listing('messages', view, messageColumns, all, row), message(opened, t.group_title, linkTo(s, opened))),
     refusal && notice('warn', 'No more messages were loaded', h('p', sentence(refusal.error)),
       refusal.isGone && h('button', { id: 'list-again', disabled: Boolean(running), onclick: () => list(s, s.filter, s.submitted, group) }, 'List again')),

@@ -1,6 +1,8 @@
 // One topic: its problems, ladder, history, retry schedule, drift and audit findings.
 
+import { runningCalls } from './calls.js';
 import { h } from './dom.js';
+import { finder } from './find.js';
 import { history } from './history.js';
 import { ladder } from './ladder.js';
 import { clock, count, loading, name, notes, notice, panel, sentence, splitProblem } from './parts.js';
@@ -17,7 +19,9 @@ export function topic(t) {
   return [
     problems.length > 0 && h('ul.problems', problems),
     doubts.length > 0 && h('ul.notice.warn', doubts),
+    finder(t.id, t.queues.some((q) => q.role === 'hold')),
     panel('Queues', sentence((t.policy ?? '').replaceAll('_', ' ')), ladder(t), notes([...t.unseen.map((text) => 'Not available: ' + text), ...remarks])),
+    runningCalls(t.running_calls),
     history(t.history),
     h('div.columns', schedule(t), h('div', drift(t), audit(t))),
   ];
