@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -77,40 +78,71 @@ func (f *firehose) Close(context.Context) error { return nil }
 // BenchmarkEngine is what the engine itself costs for each message that is
 // acknowledged: no broker and no client library.
 func BenchmarkEngine(b *testing.B) {
+	for _, workers := range []int{1, 8, 64} {
+		b.Run(fmt.Sprintf("workers=%d", workers), func(b *testing.B) {
+			b.ReportAllocs()
+			ackAll(b, b.N, redeliver.Config{Workers: workers})
+		})
+	}
+}
+
+// BenchmarkOutcomes reports the rate with the memory of outcomes as a share of the rate without it. The two take turns,
+// and the result is the median, so that a busy machine affects both alike.
+func BenchmarkOutcomes(b *testing.B) {
+	const messages = 20_000
+	withToken := redeliver.Config{ActionToken: func() (string, error) { return "token", nil }}
+
+	var shares []float64
+	for b.Loop() {
+		without := ackAll(b, messages, redeliver.Config{})
+		with := ackAll(b, messages, withToken) + ackAll(b, messages, withToken)
+		without += ackAll(b, messages, redeliver.Config{})
+		shares = append(shares, without.Seconds()/with.Seconds())
+	}
+
+	slices.Sort(shares)
+	b.ReportMetric(shares[len(shares)/2], "share")
+}
+
+// ackAll returns how long an empty handler takes for n messages.
+func ackAll(b *testing.B, n int, cfg redeliver.Config) time.Duration {
+	b.Helper()
 	manifest, err := brokers.All.Decode([]byte(benchManifest(b)))
 	if err != nil {
 		b.Fatal(err)
 	}
-	for _, workers := range []int{1, 8, 64} {
-		b.Run(fmt.Sprintf("workers=%d", workers), func(b *testing.B) {
-			b.ReportAllocs()
-			const prefetch = 1000
-			f := newFirehose(int64(b.N), prefetch)
-			c, err := New(Options{
-				Manifest: manifest,
-				Handler:  redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Ack() }),
-				Config:   redeliver.Config{Workers: workers, Prefetch: prefetch, Logger: slog.New(slog.DiscardHandler)},
-				Connect: func(topology.Manifest, topology.ManifestQueue, []*topology.ManifestTarget) (Transport, Publisher, error) {
-					return f, nil, nil
-				},
-			})
-			if err != nil {
-				b.Fatal(err)
-			}
-			if err := c.Bind(b.Context()); err != nil {
-				b.Fatal(err)
-			}
-			ctx, cancel := context.WithCancel(context.Background())
-			done := make(chan error, 1)
-			go func() { done <- c.Run(ctx) }()
-			<-f.over
-			b.StopTimer()
-			cancel()
-			if err := <-done; err != nil {
-				b.Error(err)
-			}
-		})
+
+	cfg.Prefetch = 1000
+	cfg.Logger = slog.New(slog.DiscardHandler)
+	f := newFirehose(int64(n), cfg.Prefetch)
+	f.id = func(int64) string { return "0b9f6c1e-5d0a-4c57-9a43-7e1f2d8b6a90" }
+	c, err := New(Options{
+		Manifest: manifest,
+		Handler:  redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Ack() }),
+		Config:   cfg,
+		Connect: func(topology.Manifest, topology.ManifestQueue, []*topology.ManifestTarget) (Transport, Publisher, error) {
+			return f, nil, nil
+		},
+	})
+	if err != nil {
+		b.Fatal(err)
 	}
+
+	start := time.Now()
+	if err := c.Bind(b.Context()); err != nil {
+		b.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan error, 1)
+	go func() { done <- c.Run(ctx) }()
+	<-f.over
+	elapsed := time.Since(start)
+
+	cancel()
+	if err := <-done; err != nil {
+		b.Error(err)
+	}
+	return elapsed
 }
 
 func benchManifest(b testing.TB) string {

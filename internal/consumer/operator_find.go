@@ -19,7 +19,7 @@ func (c *Consumer) openJournal(o Options) *retrying.Journal {
 
 // recordOutcome remembers what an action does with a task.
 func (c *Consumer) recordOutcome(t *task, a *Action) {
-	if c.scheduler.journal == nil {
+	if c.scheduler.journal() == nil {
 		return
 	}
 
@@ -58,7 +58,7 @@ func (c *Consumer) recordOutcome(t *task, a *Action) {
 
 // recordReturn remembers that a task goes back to the broker unfinished.
 func (c *Consumer) recordReturn(t *task, reason error) {
-	if c.scheduler.journal == nil {
+	if c.scheduler.journal() == nil {
 		return
 	}
 
@@ -72,7 +72,7 @@ func (c *Consumer) recordReturn(t *task, reason error) {
 func (c *Consumer) record(t *task, e *retrying.Entry) {
 	e.Names = c.namesOf(t)
 	if e.Names != (retrying.Names{}) { // no search could find it otherwise
-		c.scheduler.journal.Record(e)
+		c.scheduler.journal().Record(e)
 	}
 }
 
@@ -91,7 +91,7 @@ func (c *Consumer) namesOf(t *task) retrying.Names {
 
 	if names.ID == "" {
 		if namer, ok := t.session.Session.(CopyNamer); ok {
-			c.scheduler.journal.NameReceipts(namer)
+			c.scheduler.journal().NameReceipts(namer)
 			names.Receipt = t.Receipt
 		}
 	}
@@ -100,7 +100,7 @@ func (c *Consumer) namesOf(t *task) retrying.Names {
 
 // Locate implements [retrying.Inspector].
 func (c *Consumer) Locate(ids []string) (messages []retrying.Message) {
-	journal := c.scheduler.journal
+	journal := c.scheduler.journal()
 	if journal == nil {
 		return nil
 	}

@@ -28,8 +28,8 @@ type scheduler struct {
 	takesTurns bool
 	// sharedPolicy is the intake's policy, for readers without the lock.
 	sharedPolicy atomic.Pointer[Policy]
-	// journal remembers the outcomes, and needs no lock. It is nil without an action token.
-	journal *retrying.Journal
+	// outcomes is nil without an action token.
+	outcomes *retrying.Journal
 
 	mu sync.Mutex
 	in intake
@@ -88,7 +88,7 @@ func (c *Consumer) newScheduler(o Options, p *Policy) *scheduler {
 	}}
 	q.usePolicy(p)
 	q.onKeyBacklog = c.noteKeyStall
-	q.journal = c.openJournal(o)
+	q.outcomes = c.openJournal(o)
 	if o.Clock == nil || o.TakesTurns {
 		q.onSurplus = func(t *task) { c.requeue(t, errSurplus, 0) }
 	}

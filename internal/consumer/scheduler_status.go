@@ -38,6 +38,9 @@ func (q *scheduler) load() load {
 // hasAdaptiveWindow takes no lock, because the answer never changes.
 func (q *scheduler) hasAdaptiveWindow() bool { return q.in.isAdaptive }
 
+// journal takes no lock, because the answer never changes. It is nil without an action token.
+func (q *scheduler) journal() *retrying.Journal { return q.outcomes }
+
 func (q *scheduler) lastDeliveries() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()

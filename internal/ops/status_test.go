@@ -27,7 +27,8 @@ func TestStatusOfFullConsumers(t *testing.T) {
 		}
 		s := NewStatus(topology.Manifest{Broker: rmqtopology.Name}, []Queue{q})
 		remedy := func(lines []string) bool { return strings.Contains(strings.Join(lines, ""), "shorten the delays") }
-		if remedy(s.NeedsAttention) != tt.need || remedy(s.Notes) != tt.note {
+		namesReplicas := strings.Contains(strings.Join(s.Notes, ""), "add --replica")
+		if remedy(s.NeedsAttention) != tt.need || namesReplicas != tt.note {
 			t.Errorf("%s: needs %q, notes %q", name, s.NeedsAttention, s.Notes)
 		}
 	}
