@@ -71,7 +71,7 @@ func (c *Consumer) recordReturn(t *task, reason error) {
 
 func (c *Consumer) record(t *task, e *retrying.Entry) {
 	e.Names = c.namesOf(t)
-	if e.Names != (retrying.Names{}) { // no search could find it otherwise
+	if len(e.ID)+len(e.Published)+len(e.Receipt) > 0 { // no search could find it otherwise
 		c.scheduler.journal().Record(e)
 	}
 }

@@ -1,7 +1,6 @@
 package retrying
 
 import (
-	"encoding/binary"
 	"slices"
 	"strings"
 	"sync"
@@ -14,32 +13,7 @@ const (
 	MemoryBytes = 4 << 20
 	// blockBytes is how much is forgotten at a time.
 	blockBytes = 64 << 10
-	// maxTextBytes bounds each text of an entry, so that any entry fits into a block.
-	maxTextBytes = 4 << 10
-	// fixedBytes is enough for an entry without its texts.
-	fixedBytes = 64
 )
-
-// Names are the ids by which a message is found. Each may be empty.
-type Names struct {
-	ID string
-	// Published is the publisher's id, if it differs from ID.
-	Published string
-	// Previous has the ids of the message's earlier copies, separated by spaces.
-	Previous string
-	// Receipt stands for an id that the broker's client derives from it: see [Journal.NameReceipts].
-	Receipt string
-}
-
-// Entry is an [Outcome] as the engine records it.
-type Entry struct {
-	Names
-	Fate    Fate
-	Attempt int
-	Time    time.Time
-	DueAt   time.Time
-	Error   string
-}
 
 // Journal records the outcomes of one work queue. It belongs to the process, so it outlasts the queue's engines.
 type Journal struct {
@@ -126,30 +100,13 @@ func (j *Journal) appendIDs(ids []string, n Names) []string {
 
 // Record adds an entry. If the memory is full, the oldest entries of any journal are forgotten.
 func (j *Journal) Record(e *Entry) {
-	texts := [...]string{e.ID, e.Published, e.Previous, e.Receipt, string(e.Fate), e.Error}
-	size := fixedBytes
-	for i, text := range texts {
-		texts[i] = text[:min(len(text), maxTextBytes)]
-		size += len(texts[i])
-	}
-
-	var wait time.Duration
-	if !e.DueAt.IsZero() {
-		wait = max(1, e.DueAt.Sub(e.Time))
-	}
+	var buffer [128]byte
+	data := e.appendTo(buffer[:0], j.number)
 
 	m := j.memory
 	m.mu.Lock()
-	last := m.blockFor(size)
-	data := binary.AppendUvarint(last.data, uint64(j.number))
-	data = binary.LittleEndian.AppendUint64(data, uint64(e.Time.UnixNano())) //nolint:gosec // it is converted back
-	data = binary.AppendUvarint(data, uint64(wait))                          //nolint:gosec // not negative
-	data = binary.AppendUvarint(data, uint64(e.Attempt))                     //nolint:gosec // not negative
-	for _, text := range texts {
-		data = binary.AppendUvarint(data, uint64(len(text)))
-		data = append(data, text...)
-	}
-	last.data = data
+	last := m.blockFor(len(data))
+	last.data = append(last.data, data...)
 	m.mu.Unlock()
 }
 
@@ -215,41 +172,4 @@ func (m *memory) endRead() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.readers--
-}
-
-// entryReader reads what [Journal.Record] has written.
-type entryReader struct{ data []byte }
-
-// next reads an entry. It only skips the entry of another journal.
-func (r *entryReader) next(journal uint32) (e Entry, isOwn bool) {
-	const timeBytes = 8
-
-	isOwn = r.number() == int64(journal)
-	nanoseconds := int64(binary.LittleEndian.Uint64(r.take(timeBytes))) //nolint:gosec // it was an int64
-	wait := time.Duration(r.number())
-	e.Attempt = int(r.number())
-
-	for _, text := range [...]*string{&e.ID, &e.Published, &e.Previous, &e.Receipt, (*string)(&e.Fate), &e.Error} {
-		if data := r.take(r.number()); isOwn {
-			*text = string(data)
-		}
-	}
-
-	e.Time = time.Unix(0, nanoseconds)
-	if wait > 0 {
-		e.DueAt = e.Time.Add(wait)
-	}
-	return e, isOwn
-}
-
-func (r *entryReader) number() int64 {
-	value, size := binary.Uvarint(r.data)
-	r.data = r.data[size:]
-	return int64(value) //nolint:gosec // it was an int64
-}
-
-func (r *entryReader) take(size int64) []byte {
-	data := r.data[:size]
-	r.data = r.data[size:]
-	return data
 }

@@ -14,7 +14,7 @@ func TestJournalsShareABoundedMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var m memory
 		orders, mails := m.journal(queueKey{queue: "orders"}), m.journal(queueKey{queue: "mails"})
-		ack := func(j *Journal, id string) { j.Record(&Entry{Names: Names{ID: id}, Fate: Acked, Time: time.Now()}) }
+		ack := func(j *Journal, id string) { j.Record(&Entry{Fate: Acked, Names: Names{ID: id}, Time: time.Now()}) }
 
 		ack(orders, "first")
 		if h := orders.history([]string{"first"}); len(h.Outcomes) != 1 || !h.Since.Equal(time.Now()) {
@@ -24,7 +24,7 @@ func TestJournalsShareABoundedMemory(t *testing.T) {
 			t.Fatalf("another queue has the outcome: %+v", h)
 		}
 
-		const total = 200_000
+		const total = 250_000
 		start := time.Now()
 		for i := range total {
 			ack(mails, "mail-"+strconv.Itoa(i))
@@ -58,10 +58,10 @@ func TestAJournalFindsEveryID(t *testing.T) {
 	t.Parallel()
 	j := new(memory).journal(queueKey{})
 	j.NameReceipts(upperCase{})
-	j.Record(&Entry{Names: Names{ID: "now", Published: "order-1", Previous: "a b"}, Error: strings.Repeat("x", 1<<20)})
-	j.Record(&Entry{Names: Names{Receipt: "receipt"}})
+	j.Record(&Entry{Fate: Acked, Names: Names{ID: "now", Published: "order-1", Previous: "a b"}, Error: strings.Repeat("x", 1<<20)})
+	j.Record(&Entry{Fate: Acked, Names: Names{Receipt: "receipt"}})
 	for range MaxOutcomes + 1 {
-		j.Record(&Entry{Names: Names{ID: "often"}})
+		j.Record(&Entry{Fate: Acked, Names: Names{ID: "often"}})
 	}
 
 	for id, want := range map[string]int{
@@ -82,7 +82,7 @@ func TestASearchRunsBesideRecords(t *testing.T) {
 	defer writer.Wait()
 	writer.Go(func() {
 		for range 50_000 {
-			j.Record(&Entry{Names: Names{ID: "id"}, Error: text})
+			j.Record(&Entry{Fate: Acked, Names: Names{ID: "id"}, Error: text})
 		}
 	})
 
