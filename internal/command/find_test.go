@@ -99,7 +99,7 @@ func (s *service) await(id string, state ops.MessageState, outcomes string) (fou
 			}
 		}
 		isStored := found.Queue != "" || state != ops.StateDeadLettered
-return len(topics) == 1 && found.State == state && isStored && strings.Join(got, " ") == outcomes, r.out
+		return len(topics) == 1 && found.State == state && isStored && strings.Join(got, " ") == outcomes, r.out
 	})
 	return found
 }
@@ -121,7 +121,8 @@ func findsEveryState(b *bundle) *service {
 
 	s.await("reject-1", ops.StateDeadLettered, "dead_lettered")
 	loggedID := s.awaitLog(`message dead-lettered.* message_id=(\S+)`)
-	deadID := regexp.MustCompile(`"id": "(.*)"`).FindStringSubmatch(b.run("dlq", "inspect", "orders.json", "-o", "json").out)[1]
+	deadLetters := b.run("dlq", "inspect", "orders.json", "-o", "json").out
+	deadID := regexp.MustCompile(`"id": "(.*)"`).FindStringSubmatch(deadLetters)[1]
 	ids := map[string]bool{"reject-1": true, loggedID: true, deadID: true}
 	if deadID != "reject-1" {
 		s.await(deadID, ops.StateDeadLettered, "dead_lettered")

@@ -116,9 +116,10 @@ func ackAll(b *testing.B, n int, cfg redeliver.Config) time.Duration {
 	cfg.Logger = slog.New(slog.DiscardHandler)
 	f := newFirehose(int64(n), cfg.Prefetch)
 	f.id = func(int64) string { return "0b9f6c1e-5d0a-4c57-9a43-7e1f2d8b6a90" }
+	ack := func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Ack() }
 	c, err := New(Options{
 		Manifest: manifest,
-		Handler:  redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome { return redeliver.Ack() }),
+		Handler:  redeliver.HandlerFunc(ack),
 		Config:   cfg,
 		Connect: func(topology.Manifest, topology.ManifestQueue, []*topology.ManifestTarget) (Transport, Publisher, error) {
 			return f, nil, nil

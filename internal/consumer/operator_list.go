@@ -52,8 +52,8 @@ func (c *Consumer) FailingAfter(after string) (retrying.Queue, []retrying.Messag
 // compareHandles orders the handles of one engine by their numbers.
 func compareHandles(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) }
 
-// Describe implements [retrying.Inspector]. Unlisted counts the departures that have no record, and the inherited tasks.
-// Some of those may never have failed, so an operator must not act on them.
+// Describe implements [retrying.Inspector]. Unlisted counts the departures that have no record, and the inherited
+// tasks. Some of those may never have failed, so an operator must not act on them.
 func (c *Consumer) Describe() retrying.Queue {
 	departures, unrecorded := c.failures.waiting(c.clock.Now())
 	load := c.scheduler.load()

@@ -34,7 +34,8 @@ func (f *finder) scanQueues(ctx context.Context) error {
 }
 
 func (f *finder) hasID(msg *Message) bool {
-	return slices.ContainsFunc(idtrail.All(msg.ID, msg.Headers), func(id string) bool { return slices.Contains(f.ids, id) })
+	isWanted := func(id string) bool { return slices.Contains(f.ids, id) }
+	return slices.ContainsFunc(idtrail.All(msg.ID, msg.Headers), isWanted)
 }
 
 // scanFailed reads each dead-letter or parked queue of some topics once.

@@ -114,7 +114,8 @@ func (e *evidence) addSighting(s sighting) {
 
 	if s.Place == retrying.Running {
 		// A worker keeps its message for a moment after the outcome.
-		if slices.ContainsFunc(e.attempts, func(a Attempt) bool { return a.Time.Equal(s.StartedAt) && a.Number > s.Attempts }) {
+		isSameCall := func(a Attempt) bool { return a.Time.Equal(s.StartedAt) && a.Number > s.Attempts }
+		if slices.ContainsFunc(e.attempts, isSameCall) {
 			return
 		}
 		e.attempts = append(e.attempts, Attempt{

@@ -13,7 +13,8 @@ import (
 
 // CountRetries adds what the replicas know to the statuses with unacked messages: how many wait, and which replicas are
 // full. The messages of a replica that does not answer stay in [Status.MaybeRetrying]. To every status it adds the
-// replicas' running calls, their pauses, and any other retry policy that they run. The error is about an invalid address.
+// replicas' running calls, their pauses, and any other retry policy that they run. The error is about an invalid
+// address.
 func (r Replicas) CountRetries(ctx context.Context, manifests []topology.Manifest, statuses []Status) error {
 	if len(r.Addresses) == 0 {
 		return nil

@@ -58,7 +58,8 @@ func TestAJournalFindsEveryID(t *testing.T) {
 	t.Parallel()
 	j := new(memory).journal(queueKey{})
 	j.NameReceipts(upperCase{})
-	j.Record(&Entry{Fate: Acked, Names: Names{ID: "now", Published: "order-1", Previous: "a b"}, Error: strings.Repeat("x", 1<<20)})
+	names := Names{ID: "now", Published: "order-1", Previous: "a b"}
+	j.Record(&Entry{Fate: Retried, Names: names, Error: strings.Repeat("x", 1<<20)})
 	j.Record(&Entry{Fate: Acked, Names: Names{Receipt: "receipt"}})
 	for range MaxOutcomes + 1 {
 		j.Record(&Entry{Fate: Acked, Names: Names{ID: "often"}})

@@ -28,7 +28,8 @@ func TestFindNamesTheTopicOfASharedQueue(t *testing.T) {
 		}
 
 		trace = p.job(p.find(findRequest{ID: "order-1", Topic: topicID(p.manifests[0])})).Trace
-		if len(trace.Topics) != 0 || !strings.Contains(strings.Join(trace.Notes, " "), "restart redeliver ui with --replica") {
+		notes := strings.Join(trace.Notes, " ")
+		if len(trace.Topics) != 0 || !strings.Contains(notes, "restart redeliver ui with --replica") {
 			t.Errorf("in the other topic: %+v", trace)
 		}
 		p.refused(p.find(findRequest{ID: " "}), http.StatusBadRequest)

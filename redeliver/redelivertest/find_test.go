@@ -68,7 +68,8 @@ func TestOutcomesOutlastTheirConsumer(t *testing.T) {
 		}
 
 		text, _ := json.Marshal(report)
-		if !slices.Equal(fates, want) || strings.Contains(string(text), "hunter2") || strings.Contains(string(text), "private") {
+		leaks := strings.Contains(string(text), "hunter2") || strings.Contains(string(text), "private")
+		if !slices.Equal(fates, want) || leaks {
 			t.Errorf("%s: %s, want %v", id, text, want)
 		}
 	}
@@ -95,11 +96,12 @@ func TestRunningAndPrefetchedMessagesAreFound(t *testing.T) {
 	cfg.Prefetch = 5
 	started, release := make(chan struct{}, 2), make(chan struct{})
 	defer close(release)
-	client := clientOf(t, b.Consume(cfg, redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {
+	handler := redeliver.HandlerFunc(func(context.Context, *redeliver.Message) redeliver.Outcome {
 		started <- struct{}{}
 		<-release
 		return redeliver.Ack()
-	})))
+	})
+	client := clientOf(t, b.Consume(cfg, handler))
 	b.Publish(redeliver.Message{ID: "order-1"})
 	b.Publish(redeliver.Message{ID: "order-2"})
 	<-started
@@ -119,7 +121,8 @@ func TestRunningAndPrefetchedMessagesAreFound(t *testing.T) {
 	for _, query := range []retrying.Query{{}, {OnlyCalls: true}, byID("order-1")} {
 		report := ask(t, client, query)
 		text, _ := json.Marshal(report)
-		if calls := report.Queues[0].Calls; calls.Count != 1 || !calls.NeedsToken || strings.Contains(string(text), "order-1") {
+		calls := report.Queues[0].Calls
+		if calls.Count != 1 || !calls.NeedsToken || strings.Contains(string(text), "order-1") {
 			t.Errorf("%+v without the token: %s", query, text)
 		}
 	}

@@ -32,14 +32,16 @@ func TestUIFindsAMessageInBrowser(t *testing.T) {
 	}))
 	t.Cleanup(app.Close)
 
-	spec := rmqtopology.Spec{Identity: rmqtopology.Identity{Topic: "orders", VHost: b.vhost}, DeadLetterQueue: "orders-dlq"}
+	spec := rmqtopology.Spec{Identity: rmqtopology.Identity{Topic: "orders", VHost: b.vhost}}
+	spec.DeadLetterQueue = "orders-dlq"
 	spec.Retry = topology.RetryPolicy{MaxRetries: 2, Delays: []time.Duration{time.Minute}}
 	b.Write("orders.json", must(spec.Manifest())(t).Encode())
 	b.Write("token", []byte("s3cret"))
 	b.Run("dev up orders.json", 0)
 
 	replica := fmt.Sprint("127.0.0.1:", must(testproc.Ports(1))(t)[0])
-	sidecar := b.Command("consume orders.json --reject-on 422 --action-token-file token --url " + app.URL + " --listen " + replica)
+	sidecar := b.Command("consume orders.json --reject-on 422 --action-token-file token --url " + app.URL +
+		" --listen " + replica)
 	testkit.Must(t, sidecar.Start())
 	t.Cleanup(func() { _ = sidecar.Wait() }) // the test's context kills it
 
