@@ -43,10 +43,10 @@ page:
   podAnnotations: {}
   extraVolumes: []
   extraVolumeMounts: []
-  # Enables replay, purge, and the actions on waiting retries.
+  # Enables replay, purge, pause, resume, and the actions on waiting retries.
   allowWrites: false
-  # The headless Services of your consumers, as [orders-replicas:9090]. To list their retries, add --action-token-file
-  # to args.
+  # The headless Services of your consumers, as [orders-replicas:9090]. To list their retries and running calls, find
+  # a message or pause them, add --action-token-file to args.
   consumers: []
   # The page's URL at your reverse proxy. If it is set, the page gets a Service. Otherwise only port-forward reaches it.
   publicURL: ""

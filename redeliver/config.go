@@ -210,10 +210,12 @@ type Config struct {
 	// Defaults to 0: no limit.
 	MaxReconnectAttempts int
 
-	// ActionToken lets operators list waiting messages with their errors, and retry or dead-letter them at once, through
-	// [HealthHandler]. It returns the token that their requests must have, and is called concurrently for each request,
-	// so the token may change: see File in package redeliver/secrets. An empty token permits nothing. Its errors are
-	// logged, so they must contain no secret.
+	// ActionToken lets operators list waiting messages and running calls, end retries, find a message and pause the
+	// consumer, through [HealthHandler]. To find a message, the process remembers its latest outcomes in 4 MiB.
+	//
+	// It returns the token that their requests must have, and is called concurrently for each request, so the token may
+	// change: see File in package redeliver/secrets. An empty token permits nothing. Its errors are logged, so they must
+	// contain no secret.
 	//
 	// Defaults to none: operators see only counts.
 	ActionToken func() (string, error)

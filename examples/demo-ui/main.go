@@ -4,7 +4,9 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +17,8 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/examples/internal/demo"
 	"github.com/redeliver/terraform-provider-redeliver/internal/command"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver/secrets"
 )
 
 func main() { demo.Main(run) }
@@ -45,8 +49,18 @@ func run(ctx context.Context) (err error) {
 		"--management-url", broker.ManagementURL(), "--amqp-url", "amqp://" + broker.Address(),
 		"--username", broker.Username(), "--password-file", passwordFile,
 	}
-	args := slices.Concat([]string{"ui", "--allow-writes", "--interval", "2s"}, loginArgs, os.Args[1:])
+	tokenFile := filepath.Join(dir, "token")
+	if err := os.WriteFile(tokenFile, []byte(rand.Text()), 0o600); err != nil {
+		return err
+	}
+	var probes redeliver.HealthProbes
+	service := httptest.NewServer(&probes)
+	defer service.Close()
+
+	serviceArgs := []string{"--replica", service.Listener.Addr().String(), "--action-token-file", tokenFile}
+	args := slices.Concat([]string{"ui", "--allow-writes", "--interval", "2s"}, loginArgs, serviceArgs, os.Args[1:])
 	group, groupCtx := errgroup.WithContext(ctx)
+	var consumers []redeliver.HealthReporter
 	for _, t := range shopTopics {
 		file := filepath.Join(dir, t.name+".json")
 		if err := t.prepare(conn, file); err != nil {
@@ -58,8 +72,19 @@ func run(ctx context.Context) (err error) {
 		}
 		args = append(args, file)
 		group.Go(func() error { return t.publish(groupCtx, conn) })
-		group.Go(func() error { return t.consume(groupCtx, broker.AMQPURL("/"), file) })
+		if t.handle == nil {
+			continue
+		}
+
+		consumer, err := t.open(ctx, broker.AMQPURL("/"), file, secrets.File(tokenFile))
+		if err != nil {
+			return err
+		}
+		consumers = append(consumers, consumer)
+		group.Go(func() error { return consumer.Run(groupCtx) })
 	}
+	probes.Set(consumers...)
+
 	group.Go(func() error {
 		code := command.Run(groupCtx, "demo", args, command.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
 		if code != command.ExitOK {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver/rabbitmq"
 )
@@ -25,7 +26,16 @@ type topic struct {
 	handle func(e event, msg *redeliver.Message) redeliver.Outcome
 	// hasDrift gives the last hold queue another TTL than its manifest has.
 	hasDrift bool
+	// isSlowForOneCustomer makes the calls for largeCustomer take slowCallTime.
+	isSlowForOneCustomer bool
 }
+
+const (
+	largeCustomer = "acme"
+	slowCallTime  = 10 * time.Second
+)
+
+var customerOf = redeliver.KeyFromHeader("customer")
 
 type event struct {
 	Order int `json:"order"`
@@ -36,7 +46,7 @@ var shopTopics = []topic{
 	{name: "invoices", publishInterval: time.Second},
 	{name: "payments", publishInterval: 200 * time.Millisecond, handle: failOnce},
 	{name: "shipping", publishInterval: 500 * time.Millisecond, handle: failOnce},
-	{name: "emails", publishInterval: 300 * time.Millisecond, handle: failOnce},
+	{name: "emails", publishInterval: 300 * time.Millisecond, handle: failOnce, isSlowForOneCustomer: true},
 }
 
 // handleOrder fails in several ways. A replayed order succeeds, as if the cause had been fixed.
@@ -95,29 +105,41 @@ func (t topic) publish(ctx context.Context, conn *amqp.Connection) error {
 		case <-ctx.Done():
 			return nil
 		case now := <-time.After(t.publishInterval):
+			customer := fmt.Sprint("c-", order*31%900)
+			if order%12 == 0 {
+				customer = largeCustomer
+			}
 			err = ch.PublishWithContext(ctx, "", t.name, false, false, amqp.Publishing{
 				MessageId: fmt.Sprintf("%s-%d", t.name, order), ContentType: "application/json", Timestamp: now, DeliveryMode: amqp.Persistent,
-				Body: fmt.Appendf(nil, `{"order":%d,"customer":"c-%d","total":%d.90,"currency":"EUR"}`, order, order*31%900, order%180),
+				Headers: amqp.Table{"customer": customer},
+				Body:    fmt.Appendf(nil, `{"order":%d,"customer":%q,"total":%d.90,"currency":"EUR"}`, order, customer, order%180),
 			})
 		}
 	}
 	return err
 }
 
-func (t topic) consume(ctx context.Context, url, file string) error {
-	if t.handle == nil {
-		return nil
-	}
-	manifest, err := redeliver.LoadManifest(file)
+// open opens the topic's consumer, which must have a handler.
+func (t topic) open(ctx context.Context, url, file string, token func() (string, error)) (*rabbitmq.Consumer, error) {
+	manifest, err := redeliver.FollowManifest(ctx, redeliver.ManifestFile(file), 0)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	consumer, err := rabbitmq.Open(ctx, rabbitmq.Config{
-		URL: url, Manifest: manifest, Consumer: redeliver.Config{Logger: slog.New(slog.DiscardHandler)},
-		Handler: redeliver.JSON(func(_ context.Context, e event, msg *redeliver.Message) redeliver.Outcome { return t.handle(e, msg) }),
+
+	handle := func(ctx context.Context, e event, msg *redeliver.Message) redeliver.Outcome {
+		if t.isSlowForOneCustomer && customerOf(msg) == largeCustomer {
+			if err := sleep.For(ctx, slowCallTime); err != nil {
+				return redeliver.Retry(err)
+			}
+		}
+		return t.handle(e, msg)
+	}
+	return rabbitmq.Open(ctx, rabbitmq.Config{
+		URL: url, Manifest: manifest, Handler: redeliver.JSON(handle),
+		Consumer: redeliver.Config{
+			Logger:      slog.New(slog.DiscardHandler),
+			ActionToken: token,
+			KeyLimit:    redeliver.KeyLimit{Key: customerOf, Workers: 2},
+		},
 	})
-	if err != nil {
-		return err
-	}
-	return consumer.Run(ctx)
 }

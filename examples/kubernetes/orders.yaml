@@ -22,6 +22,8 @@ spec:
             - consume
             - /etc/redeliver/manifest/orders.json
             - --url=http://127.0.0.1:8080/
+            - --key-header=customer # one customer's backlog leaves half of the workers to the others
+            - --workers-per-key=4
             - --listen=:9090
             - --amqp-url=amqp://rabbitmq:5672
             - --username=orders

@@ -12,4 +12,5 @@ page:
   secret: operator
   env: {REDELIVER_RABBITMQ_USERNAME: operator}
   args: [--action-token-file=/etc/redeliver/secrets/action-token]
+  allowWrites: true
   consumers: ["orders-replicas:9090"]

@@ -148,9 +148,12 @@ func (q *scheduler) eachDelivery(visit func(t *task, place retrying.Place, at ti
 			running = q.in.runningSet()
 		}
 
-		if running[t] {
+		switch {
+		case running[t]:
 			visit(t, retrying.Running, t.startedAt)
-		} else {
+		case t.waitsForKey:
+			visit(t, retrying.BehindKey, time.Time{})
+		default:
 			visit(t, place, dueAt)
 		}
 	})

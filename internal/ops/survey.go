@@ -162,7 +162,7 @@ func (s *survey) compare(ctx context.Context, count func(context.Context) (Hidde
 
 		// A lower count is older than the failures. Paused replicas give no such hint, so they need the last count. So do
 		// consumers that have not answered, because an old count of all can equal the present count of some.
-		needsLast := s.manifest.Paused || n.Consumers != nil && *n.Consumers > total.consumers
+		needsLast := s.isUnsubscribed() || n.Consumers != nil && *n.Consumers > total.consumers
 		if n.Messages >= fewestWaiting && (!needsLast || isLast) {
 			lowestCount = min(lowestCount, n.Messages)
 		}
@@ -172,12 +172,23 @@ func (s *survey) compare(ctx context.Context, count func(context.Context) (Hidde
 			u.causes = append(u.causes, errStaleCount)
 		}
 		if isLast && lowestCount < math.MaxInt {
-			u.Unaccounted, u.isPaused = max(0, lowestCount-mostUnsettled), s.manifest.Paused
+			u.Unaccounted, u.isPaused = max(0, lowestCount-mostUnsettled), s.isUnsubscribed()
 		}
 		if lowestCount <= mostUnsettled || isLast || sleep.For(ctx, recountInterval) != nil {
 			return
 		}
 	}
+}
+
+// isUnsubscribed reports whether the manifest or an operator has paused every replica.
+func (s *survey) isUnsubscribed() bool {
+	if s.manifest.Paused {
+		return true
+	}
+
+	isByOperator := func(p retrying.Pause) bool { return p.By == retrying.ByOperator }
+	isSubscribed := func(q retrying.Queue) bool { return s.isWanted(q) && !slices.ContainsFunc(q.Pauses, isByOperator) }
+	return !slices.ContainsFunc(s.answers, func(a *answer) bool { return slices.ContainsFunc(a.Queues, isSubscribed) })
 }
 
 var errStaleCount = errors.New("the broker's statistics are older than the retries, so an instance may be missing: " +

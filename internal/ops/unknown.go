@@ -21,7 +21,7 @@ type Unknown struct {
 
 	// causes are the errors behind IsUncounted and Unanswered.
 	causes []error
-	// isPaused says that the manifest pauses the topic.
+	// isPaused says that the manifest or an operator has paused the topic.
 	isPaused bool
 	// isSearchPartial says that a search met a retry without its content. The result is still complete.
 	isSearchPartial bool

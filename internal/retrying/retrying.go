@@ -90,7 +90,7 @@ const (
 const (
 	// Running: a worker has the message. [Due] then says that a message waits for a worker.
 	Running Place = "running"
-	// BehindKey: the message waits for an earlier message with its ordering key.
+	// BehindKey: the message waits for others with its ordering key, or with its key under a key limit.
 	BehindKey Place = "behind_key"
 )
 

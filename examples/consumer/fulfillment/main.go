@@ -26,7 +26,7 @@ var (
 	shipmentsFile = flag.String("shipments", "shipments.manifest.json", "manifest of the topic to publish to")
 	user          = flag.String("user", "fulfillment", "name of the broker's user")
 	passwordFile  = flag.String("password-file", "password", "file with the password of the broker's user")
-	tokenFile     = flag.String("token-file", "token", "file with the token that operators need for /retries")
+	tokenFile     = flag.String("token-file", "token", "file with the token that operators' commands need")
 )
 
 func main() {
@@ -66,6 +66,8 @@ func run() error {
 			WaitForBroker:  5 * time.Minute, // the publisher waits too
 			ActionToken:    secrets.File(*tokenFile),
 			Telemetry:      metrics,
+			// One customer's backlog leaves half of the workers to the others.
+			KeyLimit: redeliver.KeyLimit{Key: redeliver.KeyFromHeader("customer"), Workers: 4},
 		},
 		Publisher: redeliver.PublisherConfig{Telemetry: metrics},
 	}

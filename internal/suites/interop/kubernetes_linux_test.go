@@ -157,8 +157,11 @@ func TestKubernetes(t *testing.T) {
 	id := page.await("/api/overview", `"id":"(\w+)"`, login)
 	job := `{"topic": "` + id + `", "role": "waiting", "action": "summary"}`
 	page.await("/api/jobs/"+page.await("/api/jobs", `"id":"(\w+)"`, login, "--json", job), `"count":10,"failed`, login)
-	out, _ := page.curl("/api/jobs", login, "--json", strings.Replace(job, "summary", "retry", 1))
-	tftest.Expect(t, out, "read-only")
+
+	for _, action := range []string{"pause", "resume"} {
+		out, _ := page.curl("/api/topics/"+id+"/"+action, login, "--json", "{}")
+		tftest.Expect(t, out, `"complete":true`)
+	}
 
 	cli.Edit("= false", "= true")
 	login = apply()
