@@ -8,8 +8,8 @@ import (
 // KeyLimit keeps the messages of one key, such as a customer, from taking all workers.
 //
 // A message beyond its key's limit waits in the consumer, without a worker and without spending a retry. The consumer
-// reads past such messages, up to [DefaultMaxWaiting] of them, and the keys that wait take turns. If Prefetch or MaxHeld
-// is set, it reads no further than the prefetch.
+// reads past such messages, up to [DefaultMaxWaiting] of them, and the keys that wait take turns. If Prefetch or
+// MaxHeld is set, it reads no further than the prefetch.
 //
 // The limit holds for each consumer, so three instances run three times as many calls for a key. It cannot be combined
 // with batches or a sequenced topic. docs/guides/strategies.md#one-customer-takes-all-workers has its costs.

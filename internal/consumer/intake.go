@@ -392,7 +392,8 @@ func (in *intake) takeRetries(match func(*task) bool) endedWaits {
 
 // queued returns the tasks that wait for a worker.
 func (in *intake) queued() []*task {
-	return slices.Concat(in.ready.all(), in.inherited.queue.all(), in.keys.all(), in.postponed.tasks(), in.suspects.waiting)
+	return slices.Concat(
+		in.ready.all(), in.inherited.queue.all(), in.keys.all(), in.postponed.tasks(), in.suspects.waiting)
 }
 
 // lastDeliveries counts the queued and running tasks that the broker would dead-letter after a requeue.

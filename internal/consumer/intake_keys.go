@@ -183,8 +183,8 @@ func (in *intake) countHungKeys(now time.Time) (n int) {
 	return n
 }
 
-// describeKeysFull says that tasks which wait for their keys fill the consumer, and what to do. It returns "" if they do
-// not. It names no key, because probes show health without a token.
+// describeKeysFull says that tasks which wait for their keys fill the consumer, and what to do. It returns "" if they
+// do not. It names no key, because probes show health without a token.
 func (in *intake) describeKeysFull() string {
 	if in.keys.count == 0 || !in.isAdaptive {
 		return ""

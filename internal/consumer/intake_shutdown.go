@@ -12,7 +12,8 @@ func (in *intake) stop(now time.Time, finishIn, cancelIn time.Duration) {
 		in.finishBy = in.cancelAt
 	}
 
-	for _, t := range slices.Concat(in.inherited.queue.all(), in.takeForShutdown(), in.postponed.tasks(), in.suspects.waiting) {
+	waiting := slices.Concat(in.inherited.queue.all(), in.takeForShutdown(), in.postponed.tasks(), in.suspects.waiting)
+	for _, t := range waiting {
 		in.ready.push(t)
 	}
 	in.inherited = inheritedTasks{}

@@ -181,7 +181,8 @@ func (r *run) judgeBounds(messages, active, bytes int) {
 	areAllSlow := !slices.ContainsFunc(r.Bursts, func(b Burst) bool {
 		return b.Kind != Healthy || b.HandlerTime < slowHandlerTime
 	})
-	if areAllSlow && r.outageEnd == 0 && !r.Topic.Sequenced && r.WorkersPerKey == 0 && active > 2*redeliver.DefaultWorkers {
+	hasKeys := r.Topic.Sequenced || r.WorkersPerKey > 0
+	if areAllSlow && r.outageEnd == 0 && !hasKeys && active > 2*redeliver.DefaultWorkers {
 		r.recordViolation("C2", "a consumer prefetches for slow handlers", "it has %d messages", active)
 	}
 }
