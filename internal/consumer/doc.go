@@ -62,8 +62,8 @@
 //  5. scheduler.mu, under which the [Clock] and Options.OnActivity are called
 //  6. lanes.mu
 //
-// No other lock is taken under Consumer.mu, PauseSwitch.mu, failureLog.mu, strandedSet.mu, batch.mu or the lock of the
-// journals.
+// No other lock is taken under Consumer.mu, PauseSwitch.mu, failureLog.mu, strandedSet.mu, batch.mu, keyCalls.mu or
+// the lock of the journals.
 //
 // # What this package must not do
 //

@@ -51,6 +51,8 @@ type Options struct {
 	isIdle      bool
 	// budget is nil if the consumer shares its memory with no other.
 	budget *budget
+	// keyCalls is nil if the consumer replaces no other.
+	keyCalls *keyCalls
 }
 
 func (o Options) policy() Policy {

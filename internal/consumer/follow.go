@@ -45,6 +45,7 @@ var _ redeliver.Runner = (*Follower)(nil)
 func Follow(ctx context.Context, m redeliver.Manifest, o Options) (_ *Follower, err error) {
 	o.poller = follow.Start(ctx, m)
 	o.budget = &processBudget
+	o.keyCalls = newKeyCalls()
 	o.pauseSwitch, _ = ctx.Value(pauseSwitchKey{}).(*PauseSwitch)
 	if o.pauseSwitch == nil {
 		o.pauseSwitch = NewPauseSwitch(WithDefaults(o.Config).Logger.With("topic", m.Topic()))

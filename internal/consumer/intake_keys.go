@@ -176,7 +176,7 @@ func (in *intake) countHungKeys(now time.Time) (n int) {
 		}
 	}
 	for key, calls := range hungCalls {
-		if calls >= in.keys.limit && in.keys.byKey[key].len() > 0 {
+		if calls >= in.keys.limit && in.keys.byKey[key] != nil {
 			n++
 		}
 	}

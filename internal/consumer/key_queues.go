@@ -4,14 +4,40 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"sync"
 )
 
-// keyQueues count the running calls of each key under Config.KeyLimit, and have the tasks that wait for a slot of their
-// key. The zero value limits nothing.
+// keyCalls counts the running calls of each key. The engines of a [Follower] share it, because the calls of a replaced
+// engine may still run.
+type keyCalls struct {
+	mu     sync.Mutex
+	counts map[string]int
+}
+
+func newKeyCalls() *keyCalls { return &keyCalls{counts: map[string]int{}} }
+
+func (c *keyCalls) count(key string) int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.counts[key]
+}
+
+func (c *keyCalls) add(key string, delta int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	c.counts[key] += delta
+	if c.counts[key] == 0 {
+		delete(c.counts, key)
+	}
+}
+
+// keyQueues have the tasks that wait for a slot of their key under Config.KeyLimit. The zero value limits nothing.
 type keyQueues struct {
 	// limit is the number of slots of a key. It is 0 without a limit.
 	limit int
-	// byKey has the keys with a running or waiting task.
+	calls *keyCalls
+	// byKey has the keys with a waiting task.
 	byKey map[string]*keyQueue
 	// turns has the keys with a waiting task and a free slot, in the order in which they get a worker.
 	turns []*keyQueue
@@ -22,8 +48,7 @@ type keyQueues struct {
 
 // keyQueue is the state of one key.
 type keyQueue struct {
-	key     string
-	running int
+	key string
 	// urgent tasks start before the rest.
 	urgent, rest fifo
 	// isInTurns is true while the key is in keyQueues.turns.
@@ -35,49 +60,33 @@ type keyQueue struct {
 func (q *keyQueue) len() int { return q.urgent.len() + q.rest.len() }
 
 // isFull reports whether all slots of a task's key are taken.
-func (k *keyQueues) isFull(t *task) bool {
-	if t.limitKey == "" {
-		return false
-	}
-	q := k.byKey[t.limitKey]
-	return q != nil && q.running >= k.limit
-}
+func (k *keyQueues) isFull(t *task) bool { return t.limitKey != "" && !k.hasSlot(t.limitKey) }
+
+func (k *keyQueues) hasSlot(key string) bool { return k.calls.count(key) < k.limit }
 
 // mustWait reports whether a task has to join its key's queue before it can start.
-func (k *keyQueues) mustWait(t *task) bool {
-	q := k.byKey[t.limitKey]
-	return q != nil && (q.running >= k.limit || q.len() > 0)
-}
+func (k *keyQueues) mustWait(t *task) bool { return k.byKey[t.limitKey] != nil || k.isFull(t) }
 
-// occupy takes a slot for a task that starts.
-func (k *keyQueues) occupy(t *task) {
+// countCall takes a slot for a task that starts, or frees it with a delta of -1.
+func (k *keyQueues) countCall(t *task, delta int) {
 	if t.limitKey == "" {
 		return
 	}
 
+	k.calls.add(t.limitKey, delta)
+	if q := k.byKey[t.limitKey]; q != nil {
+		k.update(q)
+	}
+}
+
+// push adds a task to its key's queue.
+func (k *keyQueues) push(t *task, isUrgent bool) {
 	q := k.byKey[t.limitKey]
 	if q == nil {
 		q = &keyQueue{key: t.limitKey}
 		k.byKey[q.key] = q
 	}
-	q.running++
-	k.update(q)
-}
 
-// release frees the slot of a task that has ended.
-func (k *keyQueues) release(t *task) {
-	if t.limitKey == "" {
-		return
-	}
-
-	q := k.byKey[t.limitKey]
-	q.running--
-	k.update(q)
-}
-
-// push adds a task for which mustWait is true.
-func (k *keyQueues) push(t *task, isUrgent bool) {
-	q := k.byKey[t.limitKey]
 	if isUrgent {
 		q.urgent.push(t)
 	} else {
@@ -86,9 +95,10 @@ func (k *keyQueues) push(t *task, isUrgent bool) {
 
 	t.waitsForKey = true
 	k.updateTotals(t, 1)
+	k.update(q)
 }
 
-// pop removes the next task of the key whose turn it is. Call occupy next, which gives the key its next turn.
+// pop removes the next task of the key whose turn it is. Call countCall next, which gives the key its next turn.
 func (k *keyQueues) pop() *task {
 	q := k.turns[0]
 	k.turns = k.turns[1:]
@@ -144,9 +154,16 @@ func (k *keyQueues) longestFirst() []*keyQueue {
 	})
 }
 
+// updateAll notices the slots that a replaced engine has freed.
+func (k *keyQueues) updateAll() {
+	for _, q := range k.byKey {
+		k.update(q)
+	}
+}
+
 // update keeps turns and byKey true after a key's change.
 func (k *keyQueues) update(q *keyQueue) {
-	needsTurn := q.len() > 0 && q.running < k.limit
+	needsTurn := q.len() > 0 && k.hasSlot(q.key)
 	switch {
 	case needsTurn && !q.isInTurns:
 		k.turns = append(k.turns, q)
@@ -155,7 +172,7 @@ func (k *keyQueues) update(q *keyQueue) {
 	}
 	q.isInTurns = needsTurn
 
-	if q.len() == 0 && q.running == 0 {
+	if q.len() == 0 {
 		delete(k.byKey, q.key)
 	}
 }

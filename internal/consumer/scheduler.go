@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -83,9 +84,11 @@ func (c *Consumer) newScheduler(o Options, p *Policy) *scheduler {
 		noPrefetch: c.cfg.NoPrefetch, noBuffer: c.cfg.NoPrefetch || p.Strategy == topology.BrokerDelayed,
 		outage:    outage{Outage: c.cfg.Outage, workers: workers, failedKeys: map[uint64]struct{}{}},
 		suspects:  suspects{singleDelivery: resizable},
-		keys:      keyLimit{keyQueues: keyQueues{limit: c.cfg.KeyLimit.Workers, byKey: map[string]*keyQueue{}}},
 		rateLimit: pacer{rate: c.cfg.RateLimit},
 	}}
+	q.in.keys.keyQueues = keyQueues{
+		limit: c.cfg.KeyLimit.Workers, calls: cmp.Or(o.keyCalls, newKeyCalls()), byKey: map[string]*keyQueue{},
+	}
 	q.usePolicy(p)
 	q.onKeyBacklog = c.noteKeyStall
 	q.outcomes = c.openJournal(o)
@@ -301,6 +304,7 @@ func (q *scheduler) review() {
 		q.in.shedForOthers()
 		q.in.wave.endIfQuiet(now)
 		surplus = q.in.takeSurplus(now)
+		q.in.keys.updateAll()
 		q.in.endKeyArrivals(now)
 		offer = q.in.takeOffer(now)
 		offer.whole = append(offer.whole, q.in.takeKeyOffer(now)...)

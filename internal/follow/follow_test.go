@@ -134,12 +134,12 @@ func onEveryBroker(t *testing.T, test func(*testing.T, *service)) {
 	for _, name := range []string{"rabbitmq 3.10", "rabbitmq 4.3", "sqs", "nats", "redis", "kafka"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) { test(t, start(t, name)) })
+			synctest.Test(t, func(t *testing.T) { test(t, start(t, name, redeliver.KeyLimit{})) })
 		})
 	}
 }
 
-func start(t *testing.T, name string) *service {
+func start(t *testing.T, name string, limit redeliver.KeyLimit) *service {
 	t.Helper()
 	broker, version, _ := strings.Cut(name, " ")
 	s := &service{t: t, calls: map[string][]time.Time{}}
@@ -156,6 +156,7 @@ func start(t *testing.T, name string) *service {
 			s.connects.Add(1)
 		}
 	}}
+	cfg.KeyLimit = limit
 	o := s.broker.Client().Attach(consumer.Options{Config: cfg, Handler: s})
 	s.Follower, err = consumer.Follow(t.Context(), s.follow(t, s.doc()), o)
 	check(t, err)

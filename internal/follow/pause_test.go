@@ -147,6 +147,27 @@ func TestResumeDuringRunningCallsStaysWithinTheWorkers(t *testing.T) {
 	})
 }
 
+func TestResumeDuringRunningCallsStaysWithinAKeysLimit(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		oneCustomer := func(*redeliver.Message) string { return "acme" }
+		s := start(t, "rabbitmq 4.3", redeliver.KeyLimit{Key: oneCustomer, Workers: 2})
+		for i := range 6 {
+			s.publish(fmt.Sprint("long", i))
+		}
+		for range 2 {
+			s.pause()
+			s.step(retrying.Resume, 0)
+			time.Sleep(time.Minute)
+		}
+
+		time.Sleep(29 * time.Minute) // three rounds of two calls
+		if stats := s.Stats(); stats.Handled != 6 || stats.Acked != 6 || s.most != 2 {
+			t.Errorf("%d handlers at once, %+v", s.most, stats)
+		}
+	})
+}
+
 func TestShutdownDuringAPauseEndsInTime(t *testing.T) {
 	t.Parallel()
 	onEveryBroker(t, func(t *testing.T, s *service) {

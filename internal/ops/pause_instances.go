@@ -114,5 +114,6 @@ func (in *instance) list(ctx context.Context, manifests []topology.Manifest) err
 func (in *instance) isSame(other *instance) bool { return slices.Equal(in.consumers, other.consumers) }
 
 func consumes(state retrying.PauseState, m topology.Manifest) bool {
-	return state.Broker == m.Broker && isWorkQueue(m, state.VHost, state.Queue, state.Group)
+	isInPlace := Place{state.Broker, state.VHost} == Place{m.Broker, m.VHost}
+	return isInPlace && isWorkQueue(m, state.VHost, state.Queue, state.Group)
 }

@@ -171,10 +171,11 @@ func TestPauseKeepsALastDeliveryWhileTheApplicationIsDown(t *testing.T) {
 	f := newFixture(t, onSQS, spec{retries: 1})
 	f.env = append(f.env, ops.EnvActionToken+"="+rand.Text())
 	f.serve(func(w http.ResponseWriter, r request) {
-		if r.attempt == 2 {
-			f.crash()
-		} else if r.attempt == 1 {
+		switch r.attempt {
+		case 1:
 			w.WriteHeader(http.StatusInternalServerError)
+		case 2:
+			f.crash()
 		}
 	})
 	f.publish("last")
