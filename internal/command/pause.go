@@ -19,7 +19,7 @@ paused = true on the topic.
 
 Messages that an instance has received and not started go back to the broker. On SQS, NATS and
 RabbitMQ before 4.3, that can cost each of them one retry. A message that the broker would then
-dead-letter still gets its call.`
+dead-letter still gets its call. On RabbitMQ, retries that wait in an instance run at the resume.`
 
 const resumeLong = `Resume ends the pause that redeliver pause began, and waits until the instances have subscribed.
 It ends neither the manifest's pause nor the application's own, and says if one remains.`
@@ -41,7 +41,7 @@ func (a *app) pauseCommand() *cobra.Command {
 		Example: "  redeliver pause orders.json --replica orders-replicas:9090\n" +
 			"  redeliver pause orders.json --replica 10.0.0.7:9090 --replica 10.0.0.8:9090 --for 30m",
 	}, &o)
-	cmd.Flags().Var((*durationFlag)(&o.For), "for", "resume after this long, such as 30m")
+	cmd.Flags().Var((*durationFlag)(&o.For), "for", "resume after this long, such as 30m; it shortens no earlier pause")
 	cmd.Flag("for").DefValue = ""
 	return cmd
 }

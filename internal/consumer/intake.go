@@ -254,7 +254,7 @@ func (in *intake) start(worker int, now time.Time) *task {
 	}
 
 	in.keys.hadLastTurn = next == turnKey
-	in.keys.countCall(t, 1)
+	in.keys.countCall(t, 1, now)
 	if next != turnKey { // a task from a key's queue has its turn already, and may be a probe
 		t.turn = next
 	}
@@ -279,7 +279,7 @@ func (in *intake) finish(worker int, o *redeliver.Outcome, now time.Time) {
 	in.updateSample(now)
 	t := in.running[worker]
 	in.running[worker], in.busy, in.lastProgress = nil, in.busy-1, now
-	in.keys.countCall(t, -1)
+	in.keys.countCall(t, -1, now)
 	switch {
 	case t == in.suspects.running:
 		in.suspects.endTurn(now)

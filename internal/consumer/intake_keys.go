@@ -165,18 +165,9 @@ func (in *intake) takeForShutdown() []*task {
 
 // countHungKeys counts the keys with waiting tasks whose slots are all taken by calls that seem to hang.
 func (in *intake) countHungKeys(now time.Time) (n int) {
-	if in.keys.count == 0 {
-		return 0
-	}
-
-	hungCalls := map[string]int{}
-	for _, t := range in.running {
-		if t != nil && t.limitKey != "" && now.Sub(t.startedAt) > in.stuckLimit() {
-			hungCalls[t.limitKey]++
-		}
-	}
-	for key, calls := range hungCalls {
-		if calls >= in.keys.limit && in.keys.byKey[key] != nil {
+	for key := range in.keys.byKey {
+		calls := in.keys.calls.of(key)
+		if calls.running >= in.keys.limit && now.Sub(calls.changedAt) > in.stuckLimit() {
 			n++
 		}
 	}

@@ -5,30 +5,39 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 )
 
 // keyCalls counts the running calls of each key. The engines of a [Follower] share it, because the calls of a replaced
 // engine may still run.
 type keyCalls struct {
-	mu     sync.Mutex
-	counts map[string]int
+	mu    sync.Mutex
+	byKey map[string]keyActivity
 }
 
-func newKeyCalls() *keyCalls { return &keyCalls{counts: map[string]int{}} }
-
-func (c *keyCalls) count(key string) int {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.counts[key]
+// keyActivity describes the running calls of a key.
+type keyActivity struct {
+	running int
+	// changedAt is when a call last started or ended.
+	changedAt time.Time
 }
 
-func (c *keyCalls) add(key string, delta int) {
+func newKeyCalls() *keyCalls { return &keyCalls{byKey: map[string]keyActivity{}} }
+
+func (c *keyCalls) of(key string) keyActivity {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.byKey[key]
+}
+
+func (c *keyCalls) add(key string, delta int, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	c.counts[key] += delta
-	if c.counts[key] == 0 {
-		delete(c.counts, key)
+	if running := c.byKey[key].running + delta; running > 0 {
+		c.byKey[key] = keyActivity{running, now}
+	} else {
+		delete(c.byKey, key)
 	}
 }
 
@@ -62,18 +71,18 @@ func (q *keyQueue) len() int { return q.urgent.len() + q.rest.len() }
 // isFull reports whether all slots of a task's key are taken.
 func (k *keyQueues) isFull(t *task) bool { return t.limitKey != "" && !k.hasSlot(t.limitKey) }
 
-func (k *keyQueues) hasSlot(key string) bool { return k.calls.count(key) < k.limit }
+func (k *keyQueues) hasSlot(key string) bool { return k.calls.of(key).running < k.limit }
 
 // mustWait reports whether a task has to join its key's queue before it can start.
 func (k *keyQueues) mustWait(t *task) bool { return k.byKey[t.limitKey] != nil || k.isFull(t) }
 
 // countCall takes a slot for a task that starts, or frees it with a delta of -1.
-func (k *keyQueues) countCall(t *task, delta int) {
+func (k *keyQueues) countCall(t *task, delta int, now time.Time) {
 	if t.limitKey == "" {
 		return
 	}
 
-	k.calls.add(t.limitKey, delta)
+	k.calls.add(t.limitKey, delta, now)
 	if q := k.byKey[t.limitKey]; q != nil {
 		k.update(q)
 	}

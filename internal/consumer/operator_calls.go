@@ -55,7 +55,7 @@ func (c *Consumer) warnOfHungCalls() {
 		attrs = append(attrs, "published_id", oldest.PublishedID)
 	}
 	c.log.Warn("handler calls have not returned, and block the consumer; check whether they hang, and set "+
-		"HandlerTimeout", attrs...)
+		"HandlerTimeout, or lower the sidecar's --timeout", attrs...)
 }
 
 // followedEngine is an engine of a [Follower]. It also answers for the engines that it has replaced, because their

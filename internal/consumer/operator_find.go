@@ -1,12 +1,14 @@
 package consumer
 
 import (
+	"errors"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/connerr"
 	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/idtrail"
+	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
 
 // openJournal returns the journal of the engine's queue, or nil if no operator could read it.
@@ -63,7 +65,9 @@ func (c *Consumer) recordReturn(t *task, reason error) {
 	}
 
 	e := retrying.Entry{Fate: retrying.Requeued, Time: c.clock.Now()}
-	if reason != nil {
+	if errors.Is(reason, redeliver.ErrDraining) && !c.draining.Load() {
+		e.Error = "an operator has paused the consumer"
+	} else if reason != nil {
 		e.Error = maskedText(reason)
 	}
 	c.record(t, &e)

@@ -42,6 +42,8 @@ type operatorPause struct {
 	releaseTimer, endTimer *time.Timer
 }
 
+func (p *operatorPause) lastsUntil(at time.Time) bool { return p.Until.IsZero() || p.Until.After(at) }
+
 // NewPauseSwitch returns a switch that is off.
 func NewPauseSwitch(log *slog.Logger) *PauseSwitch {
 	return &PauseSwitch{id: rand.Text(), log: log, changed: make(chan struct{}, 1)}
@@ -72,9 +74,14 @@ func (s *PauseSwitch) TakeStep(request retrying.PauseRequest, client string) {
 	}
 }
 
-// turnOn begins a pause, or gives the current pause a new end. s.mu is held.
+// turnOn begins a pause, or extends the current pause. It never shortens one, which another operator may rely on. s.mu
+// is held.
 func (s *PauseSwitch) turnOn(length time.Duration, client string) {
 	now := time.Now()
+	if s.current != nil && length > 0 && s.current.lastsUntil(now.Add(length)) {
+		return
+	}
+
 	if s.current == nil {
 		released, release := context.WithCancel(context.Background())
 		s.current = &operatorPause{

@@ -161,7 +161,10 @@ func TestResumeDuringRunningCallsStaysWithinAKeysLimit(t *testing.T) {
 			time.Sleep(time.Minute)
 		}
 
-		time.Sleep(29 * time.Minute) // three rounds of two calls
+		time.Sleep(2 * time.Minute)
+		s.wantHealth(redeliver.HealthDegraded, s.doc(), "check whether they hang")
+
+		time.Sleep(27 * time.Minute) // three rounds of two calls
 		if stats := s.Stats(); stats.Handled != 6 || stats.Acked != 6 || s.most != 2 {
 			t.Errorf("%d handlers at once, %+v", s.most, stats)
 		}
@@ -187,7 +190,8 @@ func TestPauseEndsByItself(t *testing.T) {
 	t.Parallel()
 	onEveryBroker(t, func(_ *testing.T, s *service) {
 		s.step(retrying.StopCalls, 10*time.Minute)
-		s.step(retrying.StopCalls, 30*time.Minute) // the later length counts
+		s.step(retrying.StopCalls, 30*time.Minute) // the longest pause counts
+		s.step(retrying.StopCalls, 5*time.Minute)
 		s.publish("new")
 		time.Sleep(29 * time.Minute)
 		s.wantCalls("new", 0)
@@ -196,6 +200,7 @@ func TestPauseEndsByItself(t *testing.T) {
 
 		s.step(retrying.StopCalls, 10*time.Minute)
 		s.pause()
+		s.step(retrying.StopCalls, 5*time.Minute)
 		time.Sleep(time.Hour)
 		s.wantOperatorsPause()
 	})

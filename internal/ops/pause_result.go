@@ -117,10 +117,12 @@ func (t PausedTopic) summarize(o PauseOptions) string {
 	}
 
 	running := 0
+	isOpenEnded := false
 	var until time.Time
 	for _, in := range t.Instances {
 		running += in.Running
 		for _, pause := range in.Pauses {
+			isOpenEnded = isOpenEnded || pause.By == retrying.ByOperator && pause.Until.IsZero()
 			if pause.Until.After(until) {
 				until = pause.Until
 			}
@@ -128,7 +130,9 @@ func (t PausedTopic) summarize(o PauseOptions) string {
 	}
 
 	summary := "paused " + instanceCount(len(t.Instances))
-	if !until.IsZero() {
+	if isOpenEnded && o.For > 0 {
+		summary += "; an earlier pause lasts until a resume"
+	} else if !until.IsZero() {
 		summary += " until " + until.UTC().Format(time.RFC3339)
 	}
 	if running > 0 {

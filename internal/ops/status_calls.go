@@ -66,7 +66,7 @@ func (s *Status) addCalls(r Replicas, m topology.Manifest, queues []instanceQueu
 		s.removeStalls() // they only guess at the cause
 		oldest := time.Duration(calls.OldestSeconds) * time.Second
 		s.NeedsAttention = slices.Insert(s.NeedsAttention, 0, fmt.Sprintf("handler calls of topic %q block %s, and the "+
-			"oldest has run for %s: check whether they hang, and set HandlerTimeout",
+			"oldest has run for %s: check whether they hang, and set HandlerTimeout, or lower the sidecar's --timeout",
 			m.Topic, instanceList(hung), topology.FormatDuration(oldest)))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/consumer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -25,6 +26,10 @@ func New(cfg Config, manifests ...topology.Manifest) (Group, error) {
 	if cfg.AdaptsConcurrency {
 		// Start with one extra request slot for each further topic, so that one busy topic cannot use all slots.
 		app.limiter.limit = cfg.Consumer.Workers + len(manifests) - 1
+	}
+	if cfg.KeyHeader != "" {
+		header := &keyHeader{name: cfg.KeyHeader, log: consumer.WithDefaults(cfg.Consumer).Logger}
+		cfg.Consumer.KeyLimit.Key = header.keyOf
 	}
 	g := make(Group, len(manifests))
 	for i, m := range manifests {

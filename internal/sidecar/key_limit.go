@@ -3,7 +3,9 @@ package sidecar
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
+	"sync/atomic"
 
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
 )
@@ -31,20 +33,42 @@ func (s *Sidecar) checkKeyLimit() error {
 	}
 }
 
-// keyFromHeader is [redeliver.KeyFromHeader] for a name in any case, because HTTP does not show the application how the
-// publisher spelled it.
-func keyFromHeader(name string) func(*redeliver.Message) string {
-	exact := redeliver.KeyFromHeader(name)
+// keylessMessages is how many messages without the header of --key-header suggest a wrong name.
+const keylessMessages = 50
 
-	return func(m *redeliver.Message) string {
-		if key := exact(m); key != "" {
-			return key
-		}
-		for other := range m.Headers {
-			if strings.EqualFold(other, name) {
-				return redeliver.KeyFromHeader(other)(m)
-			}
-		}
-		return ""
+// keyHeader reads the keys of all topics.
+type keyHeader struct {
+	name string
+	log  *slog.Logger
+
+	wasFound atomic.Bool
+	missing  atomic.Int64
+}
+
+// keyOf returns a message's key. It warns once if the first messages have none.
+func (h *keyHeader) keyOf(m *redeliver.Message) string {
+	key := h.find(m)
+	switch {
+	case h.wasFound.Load():
+	case key != "":
+		h.wasFound.Store(true)
+	case h.missing.Add(1) == keylessMessages:
+		h.log.Warn("no message has had the header of --key-header, so nothing is limited; check its name",
+			"header", h.name, "messages", keylessMessages)
 	}
+	return key
+}
+
+// find ignores the name's case, because HTTP does not show the application how the publisher spelled it.
+func (h *keyHeader) find(m *redeliver.Message) string {
+	if key := redeliver.KeyFromHeader(h.name)(m); key != "" {
+		return key
+	}
+
+	for name := range m.Headers {
+		if strings.EqualFold(name, h.name) {
+			return redeliver.KeyFromHeader(name)(m)
+		}
+	}
+	return ""
 }

@@ -139,9 +139,6 @@ func newSidecar(m topology.Manifest, cfg Config, app *application) (*Sidecar, er
 	if err == nil {
 		s.querySecrets = strings.FieldsFunc(s.url.RawQuery, func(r rune) bool { return r == '&' })
 	}
-	if cfg.KeyHeader != "" {
-		s.cfg.Consumer.KeyLimit.Key = keyFromHeader(cfg.KeyHeader)
-	}
 	switch {
 	case s.policy.Load().Sequenced && s.policy.Load().NativeOrderKey:
 		s.orderingKey = redeliver.KeyFromRoutingKey

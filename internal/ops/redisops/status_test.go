@@ -61,6 +61,7 @@ const (
 	ack       = "call('XACK', 'redeliver', id) "
 	trim      = ack + "call('XDEL', id) call('XTRIM', 'MINID', id)"
 	retry     = "call('XCLAIM', 'redeliver', 'redeliver-waiting-9999999999999', 0, id)"
+	requeue   = "call('XCLAIM', 'redeliver', 'redeliver-waiting-9999999999999', 0, id, 'RETRYCOUNT', 0, 'JUSTID')"
 	leave     = "redis.call('XGROUP', 'DELCONSUMER', KEYS[1], 'redeliver', 'c')"
 	newGroup  = "redis.call('XGROUP', 'CREATE', KEYS[1], 'other', 0)"
 )
@@ -114,7 +115,8 @@ func TestStatusProblems(t *testing.T) {
 		"outage": {
 			act: func(o *orders) { o.add(90, unlimited); o.read(5, ack); o.read(20, retry); o.read(3, "") }, want: "all failed",
 		},
-		"retries, then a success": {act: func(o *orders) { o.add(90, unlimited); o.read(20, retry); o.read(1, ack) }},
+		"requeued without a failure": {act: func(o *orders) { o.add(90, unlimited); o.read(20, requeue); o.read(3, "") }},
+		"retries, then a success":    {act: func(o *orders) { o.add(90, unlimited); o.read(20, retry); o.read(1, ack) }},
 		"retries, then a deleted success": {
 			act: func(o *orders) { o.add(90, unlimited); o.read(20, retry); o.read(1, ack+"call('XDEL', id)") },
 		},

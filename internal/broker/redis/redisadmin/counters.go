@@ -144,7 +144,8 @@ func CountDue(ctx context.Context, conn *redisapi.Conn, stream string, g redisto
 }
 
 // latestFailedScript walks back from a group's position. It returns 1 if it finds ARGV[4] waiting retries in a row
-// before it finds an acked entry, or the place of a deleted entry.
+// before it finds an acked entry, or the place of a deleted entry. An entry that waits with a delivery count of 0 was
+// only deferred or requeued.
 const latestFailedScript = `
 local function millis(id) return tonumber(id:match('%d+')) end
 local info, deleted = redis.call('XINFO', 'STREAM', KEYS[1]), '0-0'
@@ -156,7 +157,8 @@ for _ = 1, 200 do
   local entry = redis.call('XREVRANGE', KEYS[1], from, '-', 'COUNT', 1)[1]
   local pending = entry and redis.call('XPENDING', KEYS[1], ARGV[1], entry[1], entry[1], 1)[1]
   if not pending or deleted ~= '0-0' and millis(entry[1]) <= millis(deleted) then return 0 end
-  run = pending[2]:sub(1, #ARGV[3]) == ARGV[3] and run + 1 or 0
+  local hasFailed = pending[2]:sub(1, #ARGV[3]) == ARGV[3] and pending[4] > 0
+  run = hasFailed and run + 1 or 0
   if run == tonumber(ARGV[4]) then return 1 end
   from = '(' .. entry[1]
 end
