@@ -94,6 +94,7 @@ type rabbitMQDriver struct {
 	// disconnect does not affect publisherProxy.
 	proxy, publisherProxy *tcpproxy.Proxy
 	dropsRefused          atomic.Bool
+	hasOpenedDead         atomic.Bool
 }
 
 // newDriver gives the topic a manifest that names the vhost, and creates its queues.
@@ -176,6 +177,7 @@ func (d *rabbitMQDriver) open(handler redeliver.Handler) (runner, error) {
 }
 
 func (d *rabbitMQDriver) openDead(handler redeliver.DeadHandler) (runner, error) {
+	d.hasOpenedDead.Store(true)
 	return rabbitmq.HandleDead(d.tp.t.Context(), d.config(), handler)
 }
 
@@ -201,19 +203,27 @@ func (d *rabbitMQDriver) deleteQueue(q topology.ManifestQueue) (planErr, applyEr
 	return err, err
 }
 
-// stored waits until dead letters are ready again, because a quorum queue requeues after the channel has closed.
+// stored waits until dead letters are ready again, because a quorum queue requeues after the channel has closed. Until
+// then it counts that channel as a consumer, so only an earlier count shows a consumer that may take the messages.
 func (d *rabbitMQDriver) stored(q topology.ManifestQueue) []string {
-	bodies := d.bodies(d.tp.t, q.Name)
 	if q.Name != d.tp.dead.Name {
-		return bodies
+		return d.bodies(d.tp.t, q.Name)
 	}
+
 	ch, err := d.conn.Channel()
 	testkit.Must(d.tp.t, err)
 	defer ch.Close()
-	testkit.WaitFor(d.tp.t, func() (bool, string) {
+	inspect := func() amqp091.Queue {
 		live, err := ch.QueueDeclarePassive(q.Name, true, false, false, false, nil)
 		testkit.Must(d.tp.t, err)
-		return live.Messages >= len(bodies) || live.Consumers > 0, "the dead letters are not requeued"
+		return live
+	}
+
+	mayBeConsumed := d.hasOpenedDead.Load() || inspect().Consumers > 0
+	bodies := d.bodies(d.tp.t, q.Name)
+	testkit.WaitFor(d.tp.t, func() (bool, string) {
+		live := inspect()
+		return live.Messages >= len(bodies) || mayBeConsumed && live.Consumers > 0, "the dead letters are not requeued"
 	})
 	return bodies
 }
