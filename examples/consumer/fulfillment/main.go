@@ -73,7 +73,7 @@ func run() error {
 	}
 
 	if cfg.Manifest, err = redeliver.FollowManifest(ctx, redeliver.ManifestFile(*shipmentsFile), 0); err != nil {
-		return err
+		return unlessStopped(ctx, err)
 	}
 	shipments, err := rabbitmq.OpenPublisher(ctx, cfg)
 	if err != nil {
@@ -82,7 +82,7 @@ func run() error {
 	defer shipments.Close() // after Run, because handlers still publish during the shutdown
 
 	if cfg.Manifest, err = redeliver.FollowManifest(ctx, redeliver.ManifestFile(*ordersFile), 0); err != nil {
-		return err
+		return unlessStopped(ctx, err)
 	}
 	cfg.Handler = newHandler(shipments)
 	orders, err := rabbitmq.Open(ctx, cfg)
