@@ -61,13 +61,18 @@ func TestPauseOfTwoSidecarsLosesNothing(t *testing.T) {
 			in.untilReadiness(http.StatusOK)
 		}
 
-		// Quick calls make the sidecars prefetch.
+		// Quick calls make the sidecars prefetch. Both must have had some, because Kafka would otherwise still move a
+		// partition, whose calls then get only the drain timeout.
 		var quick []string
-		for _, n := range numbers(0, 20) {
-			quick = append(quick, "quick"+n)
-		}
-		f.publish(quick...)
-		f.until("the quick messages are done", func() bool { return sum("acked_total") == len(quick) })
+		f.until("both sidecars have work", func() bool {
+			round := len(quick)
+			for _, n := range numbers(round, round+20) {
+				quick = append(quick, "quick"+n)
+			}
+			f.publish(quick[round:]...)
+			f.until("the quick messages are done", func() bool { return sum("acked_total") == len(quick) })
+			return f.metric("acked_total") > 0 && second.metric("acked_total") > 0
+		})
 		f.publish(numbers(0, backlog)...)
 		f.until("calls are running", func() bool { return len(f.seen()) >= len(quick)+2 })
 
