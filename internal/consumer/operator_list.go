@@ -73,6 +73,7 @@ func (c *Consumer) Describe() retrying.Queue {
 	queue.Full, _ = c.scheduler.describeFull(c.cfg.MaxHeld, c.fullRemedy())
 	queue.Policy = c.policy().description
 	queue.Pauses = c.pauses()
+	queue.Subscriptions = c.monitorReport().Subscriptions
 	return queue
 }
 

@@ -178,6 +178,8 @@ type MonitorReport struct {
 	// InFlight is how many messages the broker counts as in flight because of this consumer. It includes messages in
 	// the consumer and waiting retries.
 	InFlight int
+	// Subscriptions is how many consumers of the queue the broker counts for this one, or nil if it counts none.
+	Subscriptions *int
 	// LeasesLost, Throttled and RequestsFailed are those of redeliver.Stats.
 	LeasesLost, Throttled, RequestsFailed uint64
 	// Down and Degraded are sentences for redeliver.Health. They quote no error: Errors has those.

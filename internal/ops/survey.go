@@ -43,8 +43,8 @@ type answer struct {
 	// waiting counts the retries that the broker must count too, and unsettled the messages that it may count.
 	waiting, unsettled int
 	delivered          uint64
-	// consumers counts its consumers of the work queues.
-	consumers int
+	// subscriptions counts those that it reports for the work queues. consumers adds one for a queue without a report.
+	subscriptions, consumers int
 }
 
 // survey finds a topic's replicas. It asks in rounds, because a load balancer gives each connection to another replica.
@@ -157,6 +157,9 @@ func (s *survey) compare(ctx context.Context, count func(context.Context) (Hidde
 		}
 
 		total := s.total()
+		if n.Subscribed != nil && *n.Subscribed == total.subscriptions && total.subscriptions > 0 {
+			return // every subscription belongs to a replica that has answered
+		}
 		fewestWaiting = min(fewestWaiting, total.waiting)
 		mostUnsettled = max(mostUnsettled, total.unsettled)
 
@@ -199,6 +202,7 @@ func (s *survey) total() (total answer) {
 	for _, a := range s.answers {
 		total.waiting += a.waiting
 		total.unsettled += a.unsettled
+		total.subscriptions += a.subscriptions
 		total.consumers += a.consumers
 	}
 	return total
@@ -244,7 +248,8 @@ func (s *survey) keep(a *answer) {
 			a.instance += q.Instance
 			a.unsettled, a.delivered = a.unsettled+q.Unsettled, a.delivered+q.Delivered
 			a.waiting += q.Withheld
-			a.consumers++
+			a.subscriptions += *cmp.Or(q.Subscriptions, new(0))
+			a.consumers += *cmp.Or(q.Subscriptions, new(1))
 		}
 	}
 	for _, msg := range a.Messages {

@@ -86,6 +86,45 @@ func TestSurveyDistrustsAnOldCount(t *testing.T) {
 	}
 }
 
+// TestSurveyTrustsAFullCountOfSubscriptions has a broker whose statistics show two retries more than the replica has.
+func TestSurveyTrustsAFullCountOfSubscriptions(t *testing.T) {
+	t.Parallel()
+
+	for name, tt := range map[string]struct {
+		reported   *int
+		subscribed *int
+		isComplete bool
+	}{
+		"the replica has every subscription": {reported: new(7), subscribed: new(7), isComplete: true},
+		"another instance has one":           {reported: new(7), subscribed: new(8)},
+		"the replica reports none":           {subscribed: new(1)},
+		"nobody is subscribed":               {reported: new(0), subscribed: new(0)},
+		"the broker has no current count":    {reported: new(7)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			replica := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				queue := retrying.Queue{Queue: "orders", Instance: "a", Unsettled: 1, Subscriptions: tt.reported}
+				_ = json.NewEncoder(w).Encode(retrying.Report{Time: time.Now(), Queues: []retrying.Queue{queue}})
+			}))
+			defer replica.Close()
+
+			counts := 0
+			count := func(context.Context) (HiddenCount, error) {
+				counts++
+				return HiddenCount{Messages: 3, Consumers: new(9), Subscribed: tt.subscribed}, nil
+			}
+
+			var m topology.Manifest
+			m.WorkQueue.Name = "orders"
+			found, err := Replicas{Addresses: []string{replica.URL}}.survey(t.Context(), m, count, time.Second)
+			if err != nil || found.unknown.IsIncomplete() == tt.isComplete || tt.isComplete && counts != 1 {
+				t.Errorf("after %d counts, got %+v, %v", counts, found, err)
+			}
+		})
+	}
+}
+
 func TestSurveyKeepsGroupsApart(t *testing.T) {
 	t.Parallel()
 

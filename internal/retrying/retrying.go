@@ -60,6 +60,8 @@ type Queue struct {
 	Delivered uint64 `json:"delivered,omitempty"`
 	// Full says which limit of waiting messages the consumer has reached, and what to do.
 	Full string `json:"full,omitempty"`
+	// Subscriptions is how many consumers of the queue RabbitMQ counts for this one. It is nil on the other brokers.
+	Subscriptions *int `json:"subscriptions,omitempty"`
 	// Pauses says who has paused the consumer. It is empty if the consumer runs.
 	Pauses []Pause `json:"pauses,omitempty"`
 	// Calls is nil if the process is too old to report its calls.

@@ -31,6 +31,8 @@ type tally struct {
 	boundaryTag, lastTag                            uint64
 	earlierCount, prefetch, currentCount, heldCount int
 	lastDeliveredAt, lastSettledAt                  time.Time
+	// cancelled has the earlier consumers with unsettled deliveries, oldest first.
+	cancelled []cancelledConsumer
 	// acksInARow counts the acks since a delivery was last held, or the consumer was replaced.
 	acksInARow int
 	// unsent counts the acks that were accepted but did not reach the broker.
@@ -159,6 +161,7 @@ func (a *ackBatcher) forget(d *consumer.Delivery) {
 	a.unsettled--
 	if d.Tag <= a.boundaryTag {
 		a.earlierCount--
+		a.settleCancelled(d.Tag)
 	} else if a.currentCount--; d.Held || d.IsShed {
 		a.heldCount--
 	}

@@ -68,6 +68,8 @@ type Config struct {
 type Broker struct {
 	cfg   Config
 	nodes *amqp.Broker
+	// newest is the latest session that has subscribed.
+	newest atomic.Pointer[session]
 	// needsOwnConn gives the next session a connection of its own: see endangersOthers.
 	needsOwnConn atomic.Bool
 	// nodeLostAt is when a single active consumer lost its node, in nanoseconds since 1970. A delivery clears it.

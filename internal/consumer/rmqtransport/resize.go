@@ -176,6 +176,7 @@ func (s *session) resize(c *channel, acksPaused chan<- struct{}) {
 		return
 	}
 	s.mu.Lock()
+	s.noteCancelled()
 	s.boundaryTag, s.earlierCount = s.lastTag, s.earlierCount+s.currentCount
 	s.prefetch, s.currentCount, s.heldCount = prefetch, 0, 0
 	s.mu.Unlock()

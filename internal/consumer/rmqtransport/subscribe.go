@@ -33,6 +33,7 @@ func (b *Broker) Subscribe(ctx context.Context, prefetch int) (consumer.Session,
 			return nil, cmp.Or(firstErr, err)
 		}
 		if err = s.start(ctx, prefetch); err == nil {
+			b.newest.Store(s)
 			return s, nil
 		}
 		s.abandon()

@@ -28,11 +28,14 @@ func (b *Broker) noteLoss(lost *consumer.LostError) {
 // Monitor implements consumer.Monitor. AMQP does not show which consumer is active, so only a delivery ends the wait
 // for a takeover early.
 func (b *Broker) Monitor() consumer.MonitorReport {
+	report := consumer.MonitorReport{Subscriptions: new(b.subscriptions())}
+
 	lostAt := time.Unix(0, b.nodeLostAt.Load())
 	if time.Since(lostAt) > takeoverWithin {
-		return consumer.MonitorReport{}
+		return report
 	}
-	return consumer.MonitorReport{Degraded: []string{fmt.Sprintf(
+	report.Degraded = []string{fmt.Sprintf(
 		"queue %q has delivered nothing since the consumer lost its node at %s, and may still wait for that node; "+
-			"lower the broker's net_ticktime and consumer_disconnected_timeout", b.cfg.Queue, lostAt.Format(time.RFC3339))}}
+			"lower the broker's net_ticktime and consumer_disconnected_timeout", b.cfg.Queue, lostAt.Format(time.RFC3339))}
+	return report
 }

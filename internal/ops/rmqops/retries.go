@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
@@ -32,15 +33,26 @@ func (t *topic) retries() ops.StoredRetries[*amqp091.Delivery] {
 // statisticsLag is the age that RabbitMQ's counts can have.
 const statisticsLag = 10 * time.Second
 
+// subscriptionsTimeout bounds a count that a survey can do without.
+const subscriptionsTimeout = time.Second
+
 // countHidden counts the messages that consumers have, or that the broker delays. Consumers that pause or stop requeue
 // their retries, so the ready messages then count too.
 func (t *topic) countHidden(ctx context.Context) (n ops.HiddenCount, err error) {
 	if _, err := t.sharedClient(t.access.Config); err != nil {
 		return n, err
 	}
+	subscribed := t.countSubscriptions(ctx) // first, because the replicas have just counted theirs
 	status, err := t.Status(ctx)
 	if err != nil && !errors.Is(err, rmqadmin.ErrUnauthorized) {
 		err = connerr.Transient(err)
+	}
+
+	mayDelay := func(q ops.Queue) bool {
+		return q.Role == topology.RoleWork && (q.DelaysRetries || t.m.Discovery != nil)
+	}
+	if !slices.ContainsFunc(status.Queues, mayDelay) {
+		n.Subscribed = subscribed
 	}
 
 	n.Consumers = new(0)
@@ -54,16 +66,44 @@ func (t *topic) countHidden(ctx context.Context) (n ops.HiddenCount, err error) 
 		case q.Messages == nil && q.State != "":
 			return n, connerr.Transient(fmt.Errorf("queue %q has the state %q", q.Name, q.State))
 		case q.Messages == nil || q.Ready == nil || q.Unacked == nil:
-			return ops.HiddenCount{Messages: -1}, nil
+			return ops.HiddenCount{Messages: -1, Subscribed: n.Subscribed}, nil
 		case t.m.Paused || q.Consumers != nil && *q.Consumers == 0:
 			n.Messages += int(*q.Messages)
-		case q.DelaysRetries || t.m.Discovery != nil:
+		case mayDelay(q):
 			n.Messages += int(*q.Messages - *q.Ready)
 		default:
 			n.Messages += int(*q.Unacked)
 		}
 	}
 	return n, err
+}
+
+// countSubscriptions counts the consumers of the work queues over AMQP, which has no lag. It returns nil if the user
+// cannot, and the statistics then have to do.
+func (t *topic) countSubscriptions(ctx context.Context) *int {
+	ctx, cancel := context.WithTimeout(ctx, subscriptionsTimeout)
+	defer cancel()
+
+	broker, err := t.access.AMQP(t.m.VHost)
+	if err != nil {
+		return nil
+	}
+	conn, err := broker.Dial(ctx, " (count)")
+	if err != nil {
+		return nil
+	}
+	defer conn.Close(ctx)
+	defer context.AfterFunc(ctx, conn.Abandon)()
+
+	sum := 0
+	for _, q := range t.m.WorkQueues() {
+		live, err := conn.FindQueue(q.Name)
+		if err != nil {
+			return nil
+		}
+		sum += live.Consumers
+	}
+	return &sum
 }
 
 func (t *topic) retryOf(q topology.ManifestHoldQueue, d *amqp091.Delivery) ops.Message {
