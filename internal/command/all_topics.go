@@ -145,7 +145,7 @@ func (a *app) replayAllTopics(cmd *cobra.Command, kind failedQueueKind, args []s
 	bars.end()
 
 	if err == nil && !f.skipsPrompt && !f.o.DryRun {
-		err = selection.NoteSideEffects(ctx, f.o.AllGroups)
+		err = selection.NoteSideEffects(ctx, f.o.Target)
 	}
 	preview := a.newSetView(selection.SetReport, &f.filters, nil)
 	if err == nil {
@@ -159,7 +159,7 @@ func (a *app) replayAllTopics(cmd *cobra.Command, kind failedQueueKind, args []s
 	request := requestOf(cmd)
 	request.Batch = rand.Text()
 	report, err := selection.Replay(ctx, ops.SetReplayOptions{
-		Rate: f.o.Rate, DryRun: f.o.DryRun, KeepCount: f.o.KeepCount, AllGroups: f.o.AllGroups, Progress: bars.next,
+		Move: f.o, Progress: bars.next,
 		Logged: func(topic ops.Topic, m topology.Manifest, queue string) ops.Topic {
 			if !f.o.DryRun && !a.json() {
 				bars.end()

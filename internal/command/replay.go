@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,8 @@ type moveFlags struct {
 	skipsPrompt bool
 	// narrow, if set, may change the options before the move.
 	narrow func(context.Context, ops.Topic) error
+	// isPreviewIncomplete says that narrow may have missed messages.
+	isPreviewIncomplete bool
 }
 
 func (f *moveFlags) add(a *app, cmd *cobra.Command) {
@@ -204,7 +207,7 @@ func (a *app) move(cmd *cobra.Command, kind failedQueueKind, f *moveFlags, manif
 	}
 	view := ops.NewMoveView(m, q.Name, f.o, result, f.filters.EvalErrors(), err)
 	view.Patch = patchPreview
-	return a.printMove(view, result, pastVerb, f.o.AcceptLoss, err)
+	return cmp.Or(a.printMove(view, result, pastVerb, f.o.AcceptLoss, err), findingsIf(f.isPreviewIncomplete))
 }
 
 // printMove prints the result of a move, and returns the command's error. pastVerb is a word such as "replayed".

@@ -105,7 +105,7 @@ func (a *app) deadLetterRetriesCommand() *cobra.Command {
 		if f.o.Filter, f.o.Confirmed = keys.Take, keys.Size(); err != nil || len(keys) == 0 {
 			return err
 		}
-		if peek.IsIncomplete() {
+		if f.isPreviewIncomplete = peek.IsIncomplete(); f.isPreviewIncomplete {
 			fmt.Fprint(a.err, a.notes(peek.Notes))
 		}
 		count := ops.MessageCount(keys.Size())

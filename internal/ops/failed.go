@@ -149,15 +149,11 @@ func (f FailedMessages[M]) Move(ctx context.Context, role topology.Role, o MoveO
 	if role == RoleWaiting {
 		return f.moveRetries(ctx, o)
 	}
-	to := transfer.Target{
-		Queue: o.Queue, Exchange: o.Exchange, RoutingKey: o.RoutingKey, Replay: o.Replay, KeepCount: o.KeepCount,
-		OtherTopics: o.OtherTopics, AcceptLoss: o.AcceptLoss, AllGroups: o.AllGroups,
-	}
 	q, err := f.open(ctx, role)
 	if err != nil {
 		return NotMoved(), err
 	}
-	if err := q.Abilities().Check(to); err != nil {
+	if err := q.Abilities().Check(o.Target); err != nil {
 		return NotMoved(), &InvalidError{err}
 	}
 	selection := transfer.Selection[M]{
@@ -168,7 +164,7 @@ func (f FailedMessages[M]) Move(ctx context.Context, role topology.Role, o MoveO
 	if o.Filter != nil {
 		selection.Filter = func(stored M) bool { return unknown.selects(o.Filter, new(q.Message(q.source, stored))) }
 	}
-	r, err := q.Run(ctx, to, selection)
+	r, err := q.Run(ctx, o.Target, selection)
 	// A negative Left means that the queue's depth is unknown. If nothing was scanned either, the move never began.
 	if err != nil && r.Left < 0 && r.Scanned() == 0 {
 		return NotMoved(), err

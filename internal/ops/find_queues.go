@@ -60,22 +60,17 @@ func (f *finder) scanFailed(ctx context.Context, role topology.Role, inDoubt []*
 	queues := slices.DeleteFunc(slices.Clone(set.queues), func(q *setQueue) bool {
 		return !slices.ContainsFunc(inDoubt, q.belongsTo)
 	})
-	for len(queues) > 0 && ctx.Err() == nil {
-		batch := nextBatch(queues)
-		queues = queues[len(batch):]
-
-		how := &setScan{filter: f.hasID, progress: f.Progress, each: func(*Message) error { return nil }}
-		how.matched = func(q *setQueue, msg *Message) { f.addFailed(q, role, msg) }
-		for _, scan := range set.scanTogether(ctx, batch, how) {
-			f.noteScan(scan.queue.Name, scan.peek, scan.err)
-			for _, e := range inDoubt {
-				if scan.queue.belongsTo(e) && scan.err == nil && scan.peek.Missed == 0 {
-					e.scanned = append(e.scanned, role)
-				}
+	how := &setScan{filter: f.hasID, progress: f.Progress, each: func(*Message) error { return nil }}
+	how.matched = func(q *setQueue, msg *Message) { f.addFailed(q, role, msg) }
+	for _, scan := range set.scanEach(ctx, queues, how) {
+		f.noteScan(scan.queue.Name, scan.peek, scan.err)
+		for _, e := range inDoubt {
+			if scan.queue.belongsTo(e) && scan.err == nil && scan.peek.Missed == 0 {
+				e.scanned = append(e.scanned, role)
 			}
-			for _, l := range scan.leftovers {
-				f.trace.note("%s", l.note)
-			}
+		}
+		for _, l := range scan.leftovers {
+			f.trace.note("%s", l.note)
 		}
 	}
 	return nil

@@ -66,6 +66,8 @@ type HiddenCount struct {
 	Messages int
 	// Consumers counts the subscriptions to the work queues. It is nil if the broker does not say.
 	Consumers *int
+	// Subscribed is Consumers without a lag. It is nil if that is unknown, or if a retry can wait without a subscription.
+	Subscribed *int
 }
 
 // Waiting returns the message as a retry that waits in a queue. due is zero if it is unknown.
@@ -99,7 +101,10 @@ func holdsAllRetries(m topology.Manifest) bool {
 
 const passReplicas = string(transfer.PassReplicas) + " for each consumer's probes, such as http://10.0.0.7:9090"
 
-func (f FailedMessages[M]) scanRetries(ctx context.Context, replicas Replicas) (_ *retryScan[M], err error) {
+// scanRetries asks the replicas. If isConfirmed is true, a preview has already compared them with the broker's count.
+func (f FailedMessages[M]) scanRetries(
+	ctx context.Context, replicas Replicas, isConfirmed bool,
+) (_ *retryScan[M], err error) {
 	m, hasQueues := f.Manifest, len(f.Retries.Queues) > 0
 	s := &retryScan[M]{FailedMessages: f, needsReplicas: !f.Retries.IsComplete && !holdsAllRetries(m)}
 	s.schemas, _ = ctx.Value(schemasKey{}).([]Schema)
@@ -110,7 +115,7 @@ func (f FailedMessages[M]) scanRetries(ctx context.Context, replicas Replicas) (
 		return nil, Invalidf("only the consumers of topic %q know its waiting retries: %s", m.Topic, passReplicas)
 	}
 	count := f.Retries.CountHidden
-	if !s.needsReplicas {
+	if !s.needsReplicas || isConfirmed {
 		count = nil
 	}
 	replicas.listsAll = true
@@ -268,7 +273,7 @@ func deadLetterHeaders(m topology.Manifest, msg *Message) map[string]any {
 func (f FailedMessages[M]) peekRetries(ctx context.Context, o PeekOptions) (out PeekResult, err error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	s, err := f.scanRetries(ctx, o.Replicas)
+	s, err := f.scanRetries(ctx, o.Replicas, false)
 	if err != nil {
 		return out, err
 	}
@@ -303,7 +308,7 @@ func (f FailedMessages[M]) peekRetries(ctx context.Context, o PeekOptions) (out 
 }
 
 func (f FailedMessages[M]) moveRetries(ctx context.Context, o MoveOptions) (MoveResult, error) {
-	to := transfer.Target{Replay: o.Replay, AcceptLoss: o.AcceptLoss}
+	to := o.Target
 	if o.Replay == o.DeadLetter || o.Patch != nil || o.Queue+o.Exchange+o.RoutingKey != "" {
 		return NotMoved(), Invalidf("a waiting retry can only run now or be dead-lettered, without a target or a patch")
 	}
@@ -317,7 +322,7 @@ func (f FailedMessages[M]) moveRetries(ctx context.Context, o MoveOptions) (Move
 	if err := transfer.ValidatePace(o.Limit, o.Rate); err != nil {
 		return NotMoved(), &InvalidError{err}
 	}
-	s, err := f.scanRetries(ctx, o.Replicas)
+	s, err := f.scanRetries(ctx, o.Replicas, o.Confirmed > 0)
 	if err != nil {
 		return NotMoved(), err
 	}

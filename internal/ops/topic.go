@@ -97,22 +97,15 @@ type PeekResult struct {
 
 // MoveOptions select the messages and the target of a move.
 type MoveOptions struct {
-	// Replay makes the topic's work queue the default target, and resets the messages' retry counts. With KeepCount, a
-	// replay keeps the retry counts.
-	Replay, KeepCount bool
-	// AllGroups is as in [transfer.Target].
-	AllGroups bool
+	transfer.Target
 	// DeadLetter and Replicas are only for [RoleWaiting]. DeadLetter makes the dead-letter queue the target.
 	DeadLetter bool
 	Replicas   Replicas
-	// Queue, or Exchange with RoutingKey, is the target. Some brokers take a RoutingKey without an Exchange.
-	Queue, Exchange, RoutingKey string
-	Limit                       int
-	Rate                        float64
-	Filter                      Filter
-	// DryRun only counts the messages that would move. AcceptLoss moves even if that may lose a message. OtherTopics
-	// also moves messages of other topics that share the queue.
-	DryRun, AcceptLoss, OtherTopics bool
+	Limit      int
+	Rate       float64
+	Filter     Filter
+	// DryRun only counts the messages that would move.
+	DryRun bool
 	// Progress, if set, is called a few times a second.
 	Progress func(transfer.Report)
 	// Patch, if set, edits each body before it is published to the target. Patched, if set, then receives each

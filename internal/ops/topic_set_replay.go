@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"iter"
 	"slices"
+	"sync"
 	"time"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/sleep"
 )
@@ -112,7 +113,10 @@ const previewedMessages = 1000
 
 // NoteSideEffects adds the warnings of a short dry run to the notes, such as the other groups that would receive the
 // messages. Only streams have such groups, and reading a stream uses up no delivery.
-func (s *SetSelection) NoteSideEffects(ctx context.Context, allGroups bool) error {
+func (s *SetSelection) NoteSideEffects(ctx context.Context, to transfer.Target) error {
+	to.Replay = true
+	to.OtherTopics = true
+
 	for _, c := range s.Topics {
 		if c.Selected == 0 || c.queue.Stream() == nil || ctx.Err() != nil {
 			continue
@@ -125,8 +129,7 @@ func (s *SetSelection) NoteSideEffects(ctx context.Context, allGroups bool) erro
 		keys := s.plans[c.queue].shares[c.manifest].keys
 		wasCounted := func(msg *Message) bool { return keys[msg.Key()] > 0 }
 		result, _ := topic.Move(ctx, role, MoveOptions{ // the replay reports a refusal
-			Replay: true, DryRun: true, OtherTopics: true, AllGroups: allGroups,
-			Filter: wasCounted, Limit: min(c.Selected, previewedMessages),
+			Target: to, DryRun: true, Filter: wasCounted, Limit: min(c.Selected, previewedMessages),
 		})
 		s.note(c, result.Warnings...)
 	}
@@ -135,38 +138,48 @@ func (s *SetSelection) NoteSideEffects(ctx context.Context, allGroups bool) erro
 
 // SetReplayOptions say how a [SetSelection] is replayed.
 type SetReplayOptions struct {
-	// Rate is the most messages per second across all topics; 0 is no limit.
-	Rate                         float64
-	DryRun, KeepCount, AllGroups bool
-	Progress                     SetProgress
+	// Move is the options of each topic's replay, apart from its selection and its progress. Its Rate holds across all
+	// topics.
+	Move     MoveOptions
+	Progress SetProgress
 	// Logged returns a topic that records its replay in the action log.
 	Logged func(topic Topic, m topology.Manifest, queue string) Topic
 }
 
-// Replay returns the selected messages to their topics, one topic after another and each with its own guards. A topic
-// that fails does not stop the others: see [TopicCount].Error.
+// setReplay is the replay of a [SetSelection].
+type setReplay struct {
+	*SetSelection
+	o      SetReplayOptions
+	report SetReport
+	// mu makes the calls of the options' functions, and those of the set's Opener, run one at a time.
+	mu sync.Mutex
+	// nextStart is the earliest start of the next turn under a rate.
+	nextStart time.Time
+}
+
+// turnResult is the result of a turn, and the counts of its topic.
+type turnResult struct {
+	count *TopicCount
+	MoveResult
+}
+
+// Replay returns the selected messages to their topics, each with its own guards. A topic that fails does not stop the
+// others: see [TopicCount].Error.
 func (s *SetSelection) Replay(ctx context.Context, o SetReplayOptions) (SetReport, error) {
-	report := s.clone()
-	for _, q := range s.set.queues {
-		if s.plans[q] != nil {
-			s.prepareQueue(ctx, q, &report, o.DryRun)
-		}
+	r := &setReplay{SetSelection: s, o: o, report: s.clone()}
+	report := &r.report
+
+	queues := slices.DeleteFunc(slices.Clone(s.set.queues), func(q *setQueue) bool { return s.plans[q] == nil })
+	for _, q := range queues {
+		s.prepareQueue(ctx, q, report, o.Move.DryRun)
 	}
 
-	nextStart := time.Now()
-	for c, t := range s.turns(report.Topics) {
-		if ctx.Err() != nil || sleep.For(ctx, time.Until(nextStart)) != nil {
-			return report, context.Cause(ctx)
+	for batch := range batchesOf(queues, r.mayJoin) {
+		for _, result := range r.replayTogether(ctx, batch) {
+			report.addTotals(*result.count, result.MoveResult)
 		}
-
-		start := time.Now()
-		result, err := s.replayTurn(ctx, *c, t, o)
-		report.addReplay(c, result, err)
-
-		// A topic sends its first messages at once, so many small topics would otherwise exceed the rate.
-		if o.Rate > 0 && !o.DryRun {
-			seconds := float64(result.Moved+result.Doubtful) / o.Rate
-			nextStart = start.Add(time.Duration(seconds * float64(time.Second)))
+		if ctx.Err() != nil {
+			return *report, context.Cause(ctx)
 		}
 	}
 
@@ -178,63 +191,141 @@ func (s *SetSelection) Replay(ctx context.Context, o SetReplayOptions) (SetRepor
 			})
 		}
 	}
-	return report, context.Cause(ctx)
+	return *report, context.Cause(ctx)
 }
 
 // remaining counts the selected messages that have no result yet.
 func (c TopicCount) remaining() int { return c.Selected - c.Moved - c.Failed - c.Unconfirmed }
 
-// turns yields each queue's turns with the counts of their topics. A topic whose replay fails gets no further turn.
-func (s *SetSelection) turns(topics []TopicCount) iter.Seq2[*TopicCount, turn] {
-	return func(yield func(*TopicCount, turn) bool) {
-		for _, q := range s.set.queues {
-			if s.plans[q] == nil {
-				continue
-			}
-			for t := range s.plans[q].turns() {
-				c := &topics[slices.IndexFunc(topics, func(c TopicCount) bool { return c.queue == q && c.manifest == t.topic })]
-				t.size = min(t.size, c.remaining())
-				if t.size > 0 && c.Error == "" && !yield(c, t) {
-					return
-				}
-			}
-		}
+// mayJoin reports whether a queue can be replayed beside others. Two replays to one topic would each take its free
+// capacity for their own.
+func (r *setReplay) mayJoin(batch []*setQueue, next *setQueue) bool {
+	isTargetOfNext := func(m *topology.Manifest) bool {
+		hasSameQueue := func(other *topology.Manifest) bool { return other.WorkQueue.Name == m.WorkQueue.Name }
+		return slices.ContainsFunc(r.plans[next].topics, hasSameQueue)
 	}
+	sharesTarget := func(q *setQueue) bool { return slices.ContainsFunc(r.plans[q].topics, isTargetOfNext) }
+
+	return r.o.Move.Rate == 0 && !slices.ContainsFunc(batch, sharesTarget)
 }
 
-func (s *SetSelection) replayTurn(ctx context.Context, c TopicCount, t turn, o SetReplayOptions) (MoveResult, error) {
-	topic, role, err := s.set.openForReplay(ctx, c.queue, *t.topic)
-	if err != nil {
-		return NotMoved(), err
+// replayTogether returns the results in the order of the queues.
+func (r *setReplay) replayTogether(ctx context.Context, queues []*setQueue) []turnResult {
+	if len(queues) == 1 {
+		return r.replayQueue(ctx, queues[0], r.o.Progress)
 	}
 
-	progress := o.Progress(c.Queue, t.size)
-	result, err := o.Logged(topic, *t.topic, c.Queue).Move(ctx, role, MoveOptions{
-		Replay: true, KeepCount: o.KeepCount, AllGroups: o.AllGroups, DryRun: o.DryRun, Rate: o.Rate,
-		Filter: t.keys.Take, Limit: t.size, Confirmed: t.size, Progress: progress,
-		OtherTopics: t.topic.Discovery != nil, // as in the replay of a whole queue
+	selected := 0
+	for _, c := range r.report.Topics {
+		if slices.Contains(queues, c.queue) {
+			selected += c.Selected
+		}
+	}
+	show := r.o.Progress(titleOf(queues), selected)
+
+	var reports []transfer.Report
+	progress := func(string, int) func(transfer.Report) {
+		turn := len(reports)
+		reports = append(reports, transfer.Report{})
+		return func(latest transfer.Report) {
+			reports[turn] = latest
+			sum := sumProgress(reports)
+			sum.Found = max(sum.Found, selected+sum.Skipped) // later queues have not been counted again yet
+			show(sum)
+		}
+	}
+
+	results := make([][]turnResult, len(queues))
+	transfer.VisitEach(ctx, len(queues), min(len(queues), queues[0].atOnce()), func(ctx context.Context, i int) {
+		results[i] = r.replayQueue(ctx, queues[i], progress)
 	})
-	progress(result.Report)
+	return slices.Concat(results...)
+}
+
+// replayQueue runs a queue's turns. A topic whose replay fails gets no further turn.
+func (r *setReplay) replayQueue(ctx context.Context, q *setQueue, progress SetProgress) (results []turnResult) {
+	for t := range r.plans[q].turns() {
+		c := r.report.countOf(q, t.topic)
+		t.size = min(t.size, c.remaining())
+		if t.size == 0 || c.Error != "" {
+			continue
+		}
+		if ctx.Err() != nil || sleep.For(ctx, time.Until(r.nextStart)) != nil {
+			break
+		}
+
+		start := time.Now()
+		result, err := r.replayTurn(ctx, q, t, progress)
+		c.addReplay(result, err)
+		results = append(results, turnResult{c, result})
+
+		// A topic sends its first messages at once, so many small topics would otherwise exceed the rate.
+		if o := r.o.Move; o.Rate > 0 && !o.DryRun {
+			seconds := float64(result.Moved+result.Doubtful) / o.Rate
+			r.nextStart = start.Add(time.Duration(seconds * float64(time.Second)))
+		}
+	}
+	return results
+}
+
+func (r *setReplay) replayTurn(ctx context.Context, q *setQueue, t turn, progress SetProgress) (MoveResult, error) {
+	r.mu.Lock()
+	topic, role, err := r.set.openForReplay(ctx, q, *t.topic)
+	if err != nil {
+		r.mu.Unlock()
+		return NotMoved(), err
+	}
+	show := progress(q.Name, t.size)
+	topic = r.o.Logged(topic, *t.topic, q.Name)
+	r.mu.Unlock()
+
+	o := r.o.Move
+	o.Replay = true
+	o.OtherTopics = t.topic.Discovery != nil // as in the replay of a whole queue
+	o.Filter = t.keys.Take
+	o.Limit = t.size
+	o.Confirmed = t.size
+	o.Progress = func(latest transfer.Report) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		show(latest)
+	}
+
+	result, err := topic.Move(ctx, role, o)
+	o.Progress(result.Report)
 	return result, err
 }
 
-func (r *SetReport) addReplay(c *TopicCount, result MoveResult, err error) {
+// countOf returns the counts of a topic in a queue. It reads only the fields that a replay does not change.
+func (r *SetReport) countOf(q *setQueue, topic *topology.Manifest) *TopicCount {
+	for i := range r.Topics {
+		if c := &r.Topics[i]; c.queue == q && c.manifest == topic {
+			return c
+		}
+	}
+	return nil
+}
+
+func (c *TopicCount) addReplay(result MoveResult, err error) {
 	c.Moved += result.Moved
 	c.Failed += result.Failed
 	c.Unconfirmed += result.Doubtful
 	c.missedAdvice = result.MissedAdvice
 
+	if err != nil {
+		c.Error = err.Error()
+	}
+}
+
+// addTotals adds the result of a topic's turn.
+func (r *SetReport) addTotals(c TopicCount, result MoveResult) {
 	r.Moved += result.Moved
 	r.Failed += result.Failed
 	r.Unconfirmed += result.Doubtful
 	r.Lost += result.Lost
 
-	r.note(*c, result.Notes...)
+	r.note(c, result.Notes...)
 	for _, f := range result.Failures {
-		r.note(*c, fmt.Sprintf("%s, such as %q: %v", MessageCount(f.Count), f.MessageID, f.Err))
-	}
-
-	if err != nil {
-		c.Error = err.Error()
+		r.note(c, fmt.Sprintf("%s, such as %q: %v", MessageCount(f.Count), f.MessageID, f.Err))
 	}
 }

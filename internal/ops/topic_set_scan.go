@@ -3,7 +3,6 @@ package ops
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -13,7 +12,7 @@ import (
 )
 
 // SetProgress is called before the work on each queue, and returns the receiver of its progress. limit is the number of
-// messages to replay, or 0 for a scan. Queues that are scanned together have one call.
+// messages to replay, or 0 for a scan. Queues that are visited together have one call.
 type SetProgress func(queue string, limit int) func(transfer.Report)
 
 // Summarize groups the matching messages of all queues, by default by cause and innermost error. A queue that fails
@@ -66,59 +65,38 @@ func (s *TopicSet) scan(ctx context.Context, how *setScan) (SetReport, error) {
 	report.Groups = []Group{}
 	report.Notes = append([]string{}, s.notes...)
 
-	for rest := s.queues; len(rest) > 0 && ctx.Err() == nil; {
-		batch := nextBatch(rest)
-		for _, scan := range s.scanTogether(ctx, batch, how) {
-			report.addScan(scan)
-		}
-		rest = rest[len(batch):]
+	for _, scan := range s.scanEach(ctx, s.queues, how) {
+		report.addScan(scan)
 	}
 	return report, context.Cause(ctx)
 }
 
-// nextBatch returns the first queues, which are scanned together. A scan of SQS mostly waits for empty polls. Other
-// brokers report the end of a queue at once, and several scans would only add to their load.
-func nextBatch(queues []*setQueue) []*setQueue {
-	const sqsScans = 10
-
-	n := 1
-	for n < min(len(queues), sqsScans) && queues[0].ARN != "" && queues[n].ARN != "" {
-		n++
+// scanEach returns the scans in the order of the queues. It omits those that an interruption has kept from starting.
+func (s *TopicSet) scanEach(ctx context.Context, queues []*setQueue, how *setScan) (scans []queueScan) {
+	mayJoin := func([]*setQueue, *setQueue) bool { return true }
+	for batch := range batchesOf(queues, mayJoin) {
+		if ctx.Err() != nil {
+			break
+		}
+		scans = append(scans, s.scanTogether(ctx, batch, how)...)
 	}
-	return queues[:n]
+	return scans
 }
 
 func (s *TopicSet) scanTogether(ctx context.Context, queues []*setQueue, how *setScan) []queueScan {
-	title := queues[0].Name
-	if len(queues) > 1 {
-		title += fmt.Sprintf(" and %d more", len(queues)-1)
-	}
-	show := how.progress(title, 0)
+	show := how.progress(titleOf(queues), 0)
 	reports := make([]transfer.Report, len(queues))
 
 	scans := make([]queueScan, len(queues))
-	var running sync.WaitGroup
-	for i, q := range queues {
-		progress := func(r transfer.Report) {
+	transfer.VisitEach(ctx, len(queues), min(len(queues), queues[0].atOnce()), func(ctx context.Context, i int) {
+		scans[i] = s.scanQueue(ctx, queues[i], how, func(r transfer.Report) {
 			how.mu.Lock()
 			defer how.mu.Unlock()
 			reports[i] = r
 			show(sumProgress(reports))
-		}
-		running.Go(func() { scans[i] = s.scanQueue(ctx, q, how, progress) })
-	}
-	running.Wait()
-	return scans
-}
-
-func sumProgress(reports []transfer.Report) (sum transfer.Report) {
-	for _, r := range reports {
-		sum.Found += r.Found
-		sum.Moved += r.Moved
-		sum.Skipped += r.Skipped
-		sum.BlockedBy = cmp.Or(sum.BlockedBy, r.BlockedBy)
-	}
-	return sum
+		})
+	})
+	return slices.DeleteFunc(scans, func(scan queueScan) bool { return scan.queue == nil })
 }
 
 func (s *TopicSet) scanQueue(ctx context.Context, q *setQueue, how *setScan, progress func(transfer.Report)) queueScan {

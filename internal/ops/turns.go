@@ -118,7 +118,8 @@ func (s *SetSelection) prepareQueue(ctx context.Context, q *setQueue, report *Se
 	notes, err := prepareTurns(ctx, topic, role, turns, isDryRun)
 	for _, c := range counts {
 		if c.Selected > 0 {
-			report.addReplay(c, MoveResult{Notes: notes}, err)
+			c.addReplay(MoveResult{}, err)
+			report.note(*c, notes...)
 		}
 	}
 }

@@ -14,6 +14,8 @@ type Broker struct {
 	Name, Title string
 	// QueueObject is the manifest's JSON key for the broker's [StreamQueue]; "" if it has none.
 	QueueObject string
+	// QueuesAtOnce is how many queues a command for all topics visits at once, if that is more than one.
+	QueuesAtOnce int
 	// MarksDone says that a purge only marks messages as done, because the broker cannot delete individual messages.
 	MarksDone bool
 	// GroupTitle is the broker's term for the value that orders messages, if it is not "Message group".

@@ -62,7 +62,7 @@ func summarizeSet(ctx context.Context, t target, req jobRequest, f ops.Filter, p
 func previewSet(ctx context.Context, t target, req jobRequest, f ops.Filter, p ops.SetProgress) (result, error) {
 	selected, err := t.set.Select(ctx, f, req.Limit, p)
 	if err == nil {
-		err = selected.NoteSideEffects(ctx, false)
+		err = selected.NoteSideEffects(ctx, transfer.Target{})
 	}
 
 	r := t.setResult(selected.SetReport, selected.Selected)
@@ -94,7 +94,7 @@ func (s *Server) replaySet(preview *job, rate float64) (jobView, *apiError) {
 			return s.cfg.Actions.Topic(tracked, logRequest(m, queue))
 		}
 		report, err := selected.set.Replay(ctx, ops.SetReplayOptions{
-			Rate: rate, Progress: cumulative(progress), Logged: logged,
+			Move: ops.MoveOptions{Rate: rate}, Progress: cumulative(progress), Logged: logged,
 		})
 
 		// A replay can be cancelled between two topics, so the next topic's run records that it did not start.

@@ -66,11 +66,17 @@ type tracker struct {
 	gone, removed keysByQueue
 	// unsettled has the keys of the selected messages that have no result yet, by id and in order. A result names only
 	// the id.
-	unsettled map[string][]string
+	unsettled map[queuedID][]string
+}
+
+// queuedID is a message's id in one queue.
+type queuedID struct {
+	queue queueID
+	id    string
 }
 
 func (s *selection) track() *tracker {
-	t := &tracker{gone: keysByQueue{}, removed: keysByQueue{}, unsettled: map[string][]string{}}
+	t := &tracker{gone: keysByQueue{}, removed: keysByQueue{}, unsettled: map[queuedID][]string{}}
 	for queue, keys := range s.gone {
 		t.gone[queue] = maps.Clone(keys)
 	}
@@ -89,7 +95,8 @@ func (t *tracker) filter(queue queueID, take ops.Filter) ops.Filter {
 		}
 
 		if isSelected {
-			t.unsettled[msg.ID] = append(t.unsettled[msg.ID], msg.Key())
+			id := queuedID{queue, msg.ID}
+			t.unsettled[id] = append(t.unsettled[id], msg.Key())
 		}
 		return isSelected
 	}
@@ -97,14 +104,14 @@ func (t *tracker) filter(queue queueID, take ops.Filter) ops.Filter {
 
 func (t *tracker) observer(queue queueID, next transfer.Observer) transfer.Observer {
 	return func(id string, result transfer.Result, otherIDs ...string) {
-		t.settle(queue, id, result)
+		t.settle(queuedID{queue, id}, result)
 		if next != nil {
 			next(id, result, otherIDs...)
 		}
 	}
 }
 
-func (t *tracker) settle(queue queueID, id string, result transfer.Result) {
+func (t *tracker) settle(id queuedID, result transfer.Result) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
@@ -115,7 +122,7 @@ func (t *tracker) settle(queue queueID, id string, result transfer.Result) {
 
 	// An unconfirmed message counts as removed, because its copy may have arrived.
 	if result != transfer.Failed {
-		t.removed.add(queue, keys[0], 1)
+		t.removed.add(id.queue, keys[0], 1)
 	}
 	t.unsettled[id] = keys[1:]
 	if len(keys) == 1 {

@@ -12,7 +12,8 @@ import (
 var Broker = topology.Broker{
 	Name: Name, Title: "RabbitMQ", Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw,
 	HasProperties: true, TakesAnyKey: true,
-	Sandbox: sandbox,
+	QueuesAtOnce: 8, // each visit mostly waits for round trips
+	Sandbox:      sandbox,
 	Limits: func(m topology.Manifest) topology.Limits {
 		limit, limited := DeliveriesOf(m.WorkQueue).Limit("4")
 		limits := topology.Limits{Redeliveries: limit, Limited: limited}

@@ -11,6 +11,7 @@ import (
 var Broker = topology.Broker{
 	Name: Name, Title: "Amazon SQS", Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw,
 	RetiresQueues:    true,
+	QueuesAtOnce:     10, // each visit mostly waits for empty polls
 	HasMessageGroups: true, HasUniqueHeaders: true, AssignsIDs: true,
 	Schedule: WholeSeconds, Names: queueNames, Location: location, OwnRoles: []topology.AccessRole{AccessLambda},
 	Sandbox: sandbox,

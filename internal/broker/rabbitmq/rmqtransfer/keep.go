@@ -57,7 +57,7 @@ func (l *deliveryLimitTracker) dropsOnRequeue(d *amqp091.Delivery) bool {
 // any that are at the delivery limit. So the prefetch falls to 1 at such a message, and grows with each message below
 // the limit.
 func (m *mover) prefetch() int {
-	limit := m.opts.Prefetch
+	limit := m.visit.Share(m.opts.Prefetch)
 	if m.watch != nil {
 		limit = min(limit, watchPrefetch)
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"sync/atomic"
 	"time"
 
 	"github.com/rabbitmq/amqp091-go"
@@ -57,6 +58,10 @@ type mover struct {
 	blockedBy      string // the alarm in the last report of progress
 	targetErr      error  // in a dry run: why the target would reject every message
 
+	// visit is nil unless the command visits several queues. isScanning is true once the run has passed its checks.
+	visit      *transfer.Visit
+	isScanning atomic.Bool
+
 	// currentDelivery is the delivery that the caller's callbacks are handling. It is kept here in case a callback panics.
 	currentDelivery *amqp091.Delivery
 }
@@ -76,6 +81,12 @@ func move(ctx context.Context, opts Options, g *guard) (transfer.Report, error) 
 	m := &mover{
 		opts: opts, guard: g, report: report, results: make(chan copyResult, opts.Prefetch), limiter: opts.newLimiter(),
 	}
+
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	m.visit = transfer.VisitOf(ctx)
+	opts.Dial = m.dialAmongOthers(opts.Dial, stop)
+
 	m.source, err = openSource(ctx, opts)
 	if err != nil {
 		if ctx.Err() != nil {
@@ -98,6 +109,9 @@ func move(ctx context.Context, opts Options, g *guard) (transfer.Report, error) 
 		err = fmt.Errorf("an alarm blocks publishers (%s): %w", reason, err)
 	}
 	finishErr := m.finish(context.WithoutCancel(ctx))
+	if errors.Is(context.Cause(ctx), errCrowded) && m.source.totalReceived() == 0 {
+		return m.report, errCrowded
+	}
 	if g != nil {
 		err = g.completeReport(m, err)
 	}
@@ -128,6 +142,7 @@ func (m *mover) prepareAndRun(ctx context.Context) (err error) {
 	if err := m.prepare(ctx); err != nil {
 		return err
 	}
+	m.isScanning.Store(true)
 	return m.run(ctx)
 }
 

@@ -81,7 +81,10 @@ func (q Queue) Run(ctx context.Context, to transfer.Target, s Selection) (transf
 	}
 	o.Selection = s
 	r, err := transfer.Report{}, errStale
-	for errors.Is(err, errStale) {
+	for errors.Is(err, errStale) || errors.Is(err, errCrowded) {
+		if errors.Is(err, errCrowded) {
+			transfer.VisitOf(ctx).Yield()
+		}
 		r, err = throughAnyNode(func() (transfer.Report, error) {
 			return move(ctx, o, &guard{Queue: q, acceptLoss: to.AcceptLoss, foundEarlier: r.Found})
 		})
