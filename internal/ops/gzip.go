@@ -14,7 +14,7 @@ const DecodedLimit = 1 << 20
 // Decoded is the content of a compressed or binary body.
 type Decoded struct {
 	// Encoding is "gzip", or "gzip+base64", which is common on brokers that carry only text. A [Schema] sets its own
-	// encoding name.
+	// encoding name. Converted text has its charset, as in "ISO-8859-1" or "gzip+ISO-8859-1".
 	Encoding string
 	Body     []byte
 	// Truncated says that the content is longer than [DecodedLimit].

@@ -24,7 +24,8 @@ func CutRegistryHeader(body []byte) (rest []byte, found bool) {
 	return body[size:], true
 }
 
-// Decoded returns the content of a compressed or binary body, or nil if no decoding applies.
+// Decoded returns the content of a compressed or binary body, or of text in a stated charset other than UTF-8. It
+// returns nil if no decoding applies.
 func (msg *Message) Decoded() *Decoded {
 	if msg.Tombstone { // an empty body is a valid Protobuf message, but a tombstone has no body
 		return nil
@@ -32,7 +33,7 @@ func (msg *Message) Decoded() *Decoded {
 	body, unzipped := msg.Body, DecodeGzip(msg.Body)
 	if unzipped != nil {
 		if unzipped.Truncated {
-			return unzipped
+			return msg.inUTF8(unzipped)
 		}
 		body = unzipped.Body
 	}
@@ -44,5 +45,5 @@ func (msg *Message) Decoded() *Decoded {
 	if rest, ok := CutRegistryHeader(body); ok && json.Valid(rest) && rest[0] == '{' {
 		return &Decoded{Encoding: "schema-registry", Body: rest}
 	}
-	return unzipped
+	return msg.inUTF8(unzipped)
 }
