@@ -18,6 +18,8 @@ type Broker struct {
 	QueuesAtOnce int
 	// MarksDone says that a purge only marks messages as done, because the broker cannot delete individual messages.
 	MarksDone bool
+	// HasLateCounts says that a queue's status may still count messages for some seconds after they have left.
+	HasLateCounts bool
 	// GroupTitle is the broker's term for the value that orders messages, if it is not "Message group".
 	GroupTitle string
 	// HasProperties says that messages have AMQP's properties and route, and HasMessageGroups that they have a group.

@@ -21,6 +21,10 @@ type pollView struct {
 	AcceptLoss bool      `json:"accept_loss"`
 	User       string    `json:"user,omitempty"`
 	ActionLog  bool      `json:"action_log"`
+	// IsBehindProxy says that the page has a public URL.
+	IsBehindProxy bool `json:"behind_proxy"`
+	// IsRecounting says that the poll is older than the page's last action, and that another poll is under way.
+	IsRecounting bool `json:"recounting,omitempty"`
 }
 
 func (s *Server) pollView(req *http.Request, r loadResult[snapshot]) pollView {
@@ -29,8 +33,16 @@ func (s *Server) pollView(req *http.Request, r loadResult[snapshot]) pollView {
 		age = time.Since(r.At)
 	}
 	return pollView{
-		r.At, r.Error, age.Seconds(), s.cfg.Interval.Seconds(), s.cfg.AllowWrites, s.cfg.AcceptLoss,
-		s.user(req), s.cfg.Actions != nil,
+		At:            r.At,
+		Error:         r.Error,
+		Age:           age.Seconds(),
+		Interval:      s.cfg.Interval.Seconds(),
+		Writable:      s.cfg.AllowWrites,
+		AcceptLoss:    s.cfg.AcceptLoss,
+		User:          s.user(req),
+		ActionLog:     s.cfg.Actions != nil,
+		IsBehindProxy: s.cfg.PublicURL != nil,
+		IsRecounting:  r.isBefore(s.jobs.ended().lastChange()),
 	}
 }
 

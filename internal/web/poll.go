@@ -25,6 +25,7 @@ const (
 type poller struct {
 	cache[snapshot]
 	cfg          Config
+	jobs         *jobs
 	topics       Topics
 	staleNotes   []string // a note, if the last discovery failed
 	discoveredAt time.Time
@@ -58,7 +59,11 @@ type sample struct {
 	Parked *int64    `json:"parked"`
 }
 
-func (s *Server) poll() loadResult[snapshot] { return s.poller.get(s, s.cfg.Interval, s.poller.load) }
+// poll returns the last snapshot. After an action of the page, the next poll does not wait for the interval.
+func (s *Server) poll() loadResult[snapshot] {
+	s.poller.expire(s.jobs.ended().lastChange())
+	return s.poller.get(s, s.cfg.Interval, s.poller.load)
+}
 
 // find returns the topic with this id. The receiver may be nil.
 func (s *snapshot) find(id string) (*topicState, *apiError) {
@@ -116,6 +121,7 @@ func (p *poller) load(ctx context.Context) (snapshot, error) {
 		p.discoveredAt = time.Now()
 	}
 	manifests := p.topics.Shown
+	readAt := time.Now()
 	statuses, err := p.cfg.Source.Statuses(ctx, manifests)
 	if err = cmp.Or(err, p.cfg.Replicas.CountRetries(ctx, manifests, statuses)); err != nil {
 		return snapshot{}, err
@@ -126,6 +132,7 @@ func (p *poller) load(ctx context.Context) (snapshot, error) {
 		places: p.topics.Places, discoveredAt: p.discoveredAt,
 	}
 	ids := topicIDs(manifests)
+	ended := p.jobs.ended()
 	for i, m := range manifests {
 		t := &topicState{id: ids[i], manifest: m, status: redactStatus(statuses[i])}
 		if next.byID[t.id] != nil {
@@ -137,6 +144,7 @@ func (p *poller) load(ctx context.Context) (snapshot, error) {
 		for len(t.history) > 0 && now.Sub(t.history[0].At) > historyLength {
 			t.history = t.history[1:]
 		}
+		t.status = ended.recount(m, t.status, readAt, t.history)
 		// Appending is safe although earlier snapshots share the array, because they do not read past their own length.
 		t.history = append(t.history, sample{
 			now, depth(t.status, topology.RoleWork), depth(t.status, topology.RoleHold),

@@ -84,6 +84,7 @@ type Server struct {
 // New returns a server. It sends no request to the broker until a page asks. Call Close when done.
 func New(ctx context.Context, cfg Config) *Server {
 	s := &Server{cfg: cfg, token: cfg.Token, poller: poller{cfg: cfg}, jobs: jobs{maxBytes: maxKeptBytes}}
+	s.poller.jobs = &s.jobs
 	if s.token == nil {
 		s.token = sync.OnceValue(rand.Text)
 	}

@@ -11,7 +11,7 @@ import (
 // Broker is the broker's entry in the table of brokers.
 var Broker = topology.Broker{
 	Name: Name, Title: "RabbitMQ", Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw,
-	HasProperties: true, TakesAnyKey: true,
+	HasProperties: true, TakesAnyKey: true, HasLateCounts: true,
 	QueuesAtOnce: 8, // each visit mostly waits for round trips
 	Sandbox:      sandbox,
 	Limits: func(m topology.Manifest) topology.Limits {

@@ -12,7 +12,7 @@ var Broker = topology.Broker{
 	Name: Name, Title: "Amazon SQS", Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw,
 	RetiresQueues:    true,
 	QueuesAtOnce:     10, // each visit mostly waits for empty polls
-	HasMessageGroups: true, HasUniqueHeaders: true, AssignsIDs: true,
+	HasMessageGroups: true, HasUniqueHeaders: true, AssignsIDs: true, HasLateCounts: true,
 	Schedule: WholeSeconds, Names: queueNames, Location: location, OwnRoles: []topology.AccessRole{AccessLambda},
 	Sandbox: sandbox,
 	Limits: func(m topology.Manifest) topology.Limits {
