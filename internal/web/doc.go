@@ -6,11 +6,13 @@
 //	log.go       the entries of the action log, and the list of recent actions
 //	cache.go     a value that all tabs share, reloaded only while a tab asks for it
 //	poll.go      the topics, their statuses and their history
+//	recount.go   the counts after the page's own actions, while the broker's counts lag
 //	overview.go  the list of topics
 //	topic.go     one topic, with its drift and audit findings
 //	job.go       background work on a queue: progress, cancel, and one job per queue
 //	retention.go which tab owns a job's result, and how long and within what memory it is kept
 //	scan.go      the jobs that only read: groups and messages
+//	readers.go   the doubt that another reader of the queue casts on a scan
 //	action.go    replay, export and purge, each after its preview
 //	selection.go the messages of a preview, without those that other actions have removed
 //	export.go    the file of an export, and the purge of its messages

@@ -111,14 +111,20 @@ func (js *jobs) keep(j *job) {
 	js.forgetOldest()
 }
 
-// replaces reports whether the page shows j in the place of old. A tab has one summary, one list and one dialog for
-// each queue of a topic.
+// replaces reports whether the page shows j in the place of old. A tab has one summary, one list, one linked
+// message and one dialog for each queue of a topic.
 func (j *job) replaces(old *job) bool {
 	hasResult := j.view.State == stateDone && j.view.Count > 0
 	isSameView := j.owner == old.owner && j.view.request.Topic == old.view.request.Topic && j.role == old.role
 	areScans := j.view.Action.onlyShows() || old.view.Action.onlyShows()
 	isSameKind := j.view.Action == old.view.Action || !areScans
-	return hasResult && isSameView && isSameKind
+	return hasResult && isSameView && isSameKind && j.isLookup() == old.isLookup()
+}
+
+// isLookup reports whether the job fetches the message of a link, which the page shows beside a list.
+func (j *job) isLookup() bool {
+	req := &j.view.request
+	return req.Action == actionMessages && req.IDList == "" && len(req.IDs)+len(req.Keys) > 0
 }
 
 // nextToEvict returns the result to release, or nil if the results fit. A tab that has more than an equal share pays

@@ -111,7 +111,7 @@ func peekResult(p ops.PeekResult) result {
 }
 
 func (s *Server) summarize(t target, filter ops.Filter, groupBy []string) jobFunc {
-	return func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (result, error) {
+	scan := func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (result, error) {
 		report, err := ops.Summarize(ctx, topic, t.role, s.peekOptions(filter, progress), groupBy...)
 		limitGroups(&report)
 		return result{
@@ -119,6 +119,7 @@ func (s *Server) summarize(t target, filter ops.Filter, groupBy []string) jobFun
 			Lost: report.Lost, Groups: report.Groups, Notes: report.Notes,
 		}.with(report.Unknown), err
 	}
+	return s.mindingReaders(t, scan)
 }
 
 func limitGroups(report *ops.Summary) {
@@ -132,7 +133,7 @@ func limitGroups(report *ops.Summary) {
 // listMessages lists the matching messages that were not listed before. It recognises listed messages by their
 // fingerprints (see [ops.Message.Key]) and not by an offset, because the order of a queue can change between scans.
 func (s *Server) listMessages(t target, filter ops.Filter, earlierKeys ops.KeyCounts) jobFunc {
-	return func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (result, error) {
+	scan := func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (result, error) {
 		var messages []messageView
 		keysToSkip, listedKeys, size := maps.Clone(earlierKeys), maps.Clone(earlierKeys), 0
 		isNewMatch := func(msg *ops.Message) bool { return (filter == nil || filter(msg)) && !keysToSkip.Take(msg) }
@@ -154,4 +155,5 @@ func (s *Server) listMessages(t target, filter ops.Filter, earlierKeys ops.KeyCo
 		}
 		return r, err
 	}
+	return s.mindingReaders(t, scan)
 }

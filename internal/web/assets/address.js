@@ -1,12 +1,13 @@
-// The part of the address that describes a queue's view, so that a link and a reload lead to the same view.
+// The part of the address that describes a view, so that a link and a reload lead to the same view.
 
 import { untyped, withoutUnset } from './filter.js';
+import { sharedLink } from './login.js';
 import { stamp } from './parts.js';
 
 // queryOf describes what is shown, with the given message open. It has instants instead of ages, which would move.
 function queryOf(s, message) {
   const { search, id_list: idList, newer_than: from, older_than: until, ids, keys } = s.filter;
-  const isLookup = ids || keys;
+  const isLookup = ids || keys || s.list?.isLookup;
 
   return new URLSearchParams(withoutUnset({
     whole: s.target.whole ? '1' : '',
@@ -25,13 +26,15 @@ function queryOf(s, message) {
 
 const pathOf = (hash) => hash.split('?')[0];
 
-// linkTo has no token.
-export const linkTo = (s, message) => `${location.href.split('#')[0]}${pathOf(location.hash)}?${queryOf(s, message)}`;
+const queuePath = (target) => `/topics/${target.topic}/${target.role}`;
+
+export const linkTo = (s, message) => sharedLink(`${queuePath(s.target)}?${queryOf(s, message)}`);
 
 // linkToMatches leads to the list of a queue's messages that match a filter.
-export const linkToMatches = (target, filter) => `#/topics/${target.topic}/${target.role}?${queryOf({ target, filter, list: {} })}`;
+export const linkToMatches = (target, filter) => `#${queuePath(target)}?${queryOf({ target, filter, list: {} })}`;
 
-const currentQuery = (s) => s.linked?.toString() ?? queryOf(s, s.list?.opened);
+// A link stays in the address until its view is complete, and also if its message was not found.
+const currentQuery = (s) => (s.opening ?? s.linked)?.toString() ?? queryOf(s, s.list?.absent ?? s.list?.shown);
 
 // showsLink is true if a link has nothing that the view lacks.
 export const showsLink = (s, link) => link.size === 0 || link.toString() === currentQuery(s);
@@ -50,14 +53,15 @@ export function settingsOf(link, target) {
   };
 }
 
-// updateAddress writes the view to the address. It leaves an unchanged view alone, because the user may just have
-// entered another address.
-export function updateAddress(s, hasArrived) {
-  const query = currentQuery(s);
-  const isUnchanged = query === s.query && !hasArrived;
-  s.query = query;
+// writeAddress writes a view's query to the address, and keeps it in the view. It leaves an unchanged view alone,
+// because the user may just have entered another address.
+export function writeAddress(view, path, query, hasArrived) {
+  const isUnchanged = query === view.query && !hasArrived;
+  view.query = query;
 
-  const path = `#/topics/${s.target.topic}/${s.target.role}`;
-  if (isUnchanged || pathOf(location.hash) !== path) return;
+  const current = pathOf(location.hash) || '#/';
+  if (isUnchanged || current !== path) return;
   history.replaceState(null, '', query ? `${path}?${query}` : path);
 }
+
+export const updateAddress = (s, hasArrived) => writeAddress(s, '#' + queuePath(s.target), currentQuery(s), hasArrived);

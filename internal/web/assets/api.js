@@ -6,7 +6,7 @@ let token = '';
 // The server keeps previews, lists and exports for each tab. They are in this page's memory, so a reload is a new tab.
 const tab = crypto.getRandomValues(new Uint32Array(4)).join('-');
 
-function withStorage(use) {
+export function withStorage(use) {
   try {
     return use(localStorage);
   } catch {
@@ -14,11 +14,9 @@ function withStorage(use) {
   }
 }
 
-// takeToken moves the token out of the address bar. It is stored only after the server has accepted it.
-export function takeToken() {
-  const given = location.hash.match(/^#token=([\w.~+/=-]+)$/)?.[1];
-  if (given) history.replaceState(null, '', '#/');
-  token = given || token;
+// setToken sets the token of the next requests. It is stored only after the server has accepted it.
+export function setToken(given) {
+  token = given;
 }
 
 // request throws an error that has an HTTP status only if the server itself refused. With isGone, the request needs a
@@ -80,6 +78,7 @@ export async function runJob(path, body, report) {
     job = { ...job, state: stateAfter(error, path, job), error: error.message, isGone: error.isGone };
   }
   report(job);
+  dispatchEvent(new Event('jobend'));
   return job;
 }
 

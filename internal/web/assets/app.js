@@ -1,14 +1,15 @@
 // The frame of the page: routes, polling, keys, and the states in which there is nothing to show.
 
-import { get, takeToken } from './api.js';
+import { get } from './api.js';
 import { dialog } from './action.js';
 import { allTopics } from './all.js';
 import { h, patch, plain } from './dom.js';
 import { log } from './log.js';
+import { arrive, noteAnswer } from './login.js';
 import { overview } from './overview.js';
-import { clock, empty, loading, name, needsAttention, notice, number, retrying, roles, sentence } from './parts.js';
+import { clock, empty, loading, name, needsAttention, notice, retrying, roles, sentence } from './parts.js';
 import { pauseButtons, pauseDialog } from './pause.js';
-import { queue } from './queue.js';
+import { queue, queueBadge } from './queue.js';
 import { topic } from './topic.js';
 
 let route = {};
@@ -24,21 +25,23 @@ async function poll() {
   if (document.hidden) return;
   const [answer, error] = await get(route.id ? 'topics/' + route.id : route.log ? 'actions' : 'overview').then((a) => [a, null], (e) => [null, e]);
   if (mine !== polls) return;
+  noteAnswer(answer, error);
   failure = error;
   data = answer ?? (error.status ? null : data);
   const checks = data?.topic ? [data.topic.audit, ...(data.topic.discovered ? [] : [data.topic.drift])] : [];
   const waiting = answer && [answer, ...checks].some((reading) => !reading.at && !reading.error);
-  timer = setTimeout(poll, waiting ? 300 : 2000);
+  timer = setTimeout(poll, waiting || answer?.recounting ? 300 : 2000);
   draw();
 }
 
 function navigate() {
-  takeToken();
-  const [, id, role, query] = location.hash.match(/^#\/topics\/(\w+)(?:\/(dead_letter|parked|waiting)(\?.*)?)?$/) ?? [];
+  arrive();
+  const [, path, query] = location.hash.match(/^([^?]*)(.*)$/s);
+  const [, id, role] = path.match(/^#\/topics\/(\w+)(?:\/(dead_letter|parked|waiting))?$/) ?? [];
   const all = location.hash.match(/^#\/all\/(dead_letter|parked)$/)?.[1];
   const isLog = location.hash === '#/actions';
   if (id !== route.id || isLog !== route.log) data = failure = null;
-  route = { id, role, all, log: isLog, link: new URLSearchParams(query) };
+  route = { path: path || '#/', id, role, all, log: isLog, link: new URLSearchParams(query) };
   draw();
   document.querySelector('main').focus({ preventScroll: true });
   scrollTo(0, 0);
@@ -57,8 +60,8 @@ function content() {
     h('p.muted', data?.at && `The numbers below are from ${clock(data.at)}. `, 'This page keeps trying.'));
   if (!data?.at) return banner || loading(route.log ? 'Reading the action log…' : 'Reading from the broker…');
   const view = route.id ? [heading(data.topic), route.role ? queue(data.topic, route, data) : topic(data.topic)] : route.log ? log(data)
-    : route.all ? allTopics(route.all, data) : overview(data);
-  return [banner, h('div.view', { 'data-key': location.hash.split('?')[0], class: isStale() && 'stale' }, view)];
+    : route.all ? allTopics(route.all, data) : overview(data, route.link);
+  return [banner, h('div.view', { 'data-key': route.path, class: isStale() && 'stale' }, view)];
 }
 
 function heading(t) {
@@ -67,7 +70,7 @@ function heading(t) {
     h('div.title', h('h1', name(t.topic)), h('span.muted', t.location), pauseButtons(t, data)),
     h('nav.tabs', { 'aria-label': 'Topic' }, tab(undefined, 'Status'),
       t.queues.filter((q) => q.role === 'dead_letter' || q.role === 'parked')
-        .map((q) => tab(q.role, roles[q.role], h('span.badge', { class: q.messages > 0 && 'bad' }, number(q.messages)))),
+        .map((q) => tab(q.role, roles[q.role], queueBadge(t, q))),
       t.retries && tab('waiting', roles.waiting, h('span.badge', retrying(t)))),
   ];
 }
@@ -124,6 +127,7 @@ function onKey(event) {
 
 addEventListener('hashchange', navigate);
 addEventListener('redraw', draw);
+addEventListener('jobend', poll);
 addEventListener('keydown', onKey);
 document.addEventListener('visibilitychange', poll);
 navigate();

@@ -1,13 +1,15 @@
 // The list of all topics, problems first.
 
 import { progress } from './action.js';
+import { writeAddress } from './address.js';
 import { h, redraw } from './dom.js';
+import { withoutUnset } from './filter.js';
 import { finder } from './find.js';
 import { count, duration, empty, name, needsAttention, notes, number, retrying, sentence, sharedBadge, signed, splitProblem } from './parts.js';
-import { listing } from './table.js';
+import { listing, titleOf } from './table.js';
 
 let search = '';
-const view = { start: 0 };
+const view = { start: 0, links: 0 };
 
 // Topics of different brokers can count different things.
 const unit = ([first, ...rest]) => (rest.every((t) => t.consumer_unit === first.consumer_unit) ? first.consumer_unit : 'subscription');
@@ -18,10 +20,33 @@ const columns = (topics) => [
   ['>Dead letters', (t) => t.last.dead_letter], ['>Parked', (t) => t.last.parked],
 ];
 
-export function overview({ topics, discovered, notes: remarks, all_topics_job: job }) {
+const currentQuery = () => new URLSearchParams(withoutUnset({
+  search,
+  sort: view.sort ? titleOf(view.sort) : '',
+  order: view.sort ? (view.descending ? 'descending' : 'ascending') : '',
+})).toString();
+
+// follow takes the search and the order from the address when the user arrives, and afterwards keeps it up to date.
+function follow(link, topics) {
+  const hasArrived = link !== view.link;
+  view.link = link;
+
+  if (hasArrived && link.size > 0) {
+    search = link.get('search') ?? '';
+    view.sort = columns(topics).find(([heading, value]) => value && titleOf(heading) === link.get('sort'))?.[0];
+    view.descending = link.get('order') === 'descending';
+    view.start = 0;
+    view.links++; // a new field replaces the one that the user has typed in
+  }
+  writeAddress(view, '#/', currentQuery(), hasArrived);
+}
+
+export function overview({ topics, discovered, notes: remarks, all_topics_job: job }, link) {
   if (topics.length === 0) {
     return [empty('No topics found', h('p', 'Check the broker, vhost or region that you passed to ', h('code', 'redeliver ui'), ', or pass manifests.')), notes(remarks)];
   }
+  follow(link, topics);
+
   const words = search.toLowerCase().split(/\s+/);
   const matches = topics.filter((t) => {
     const text = [t.name, t.location, ...t.queues].join(' ').toLowerCase();
@@ -39,7 +64,7 @@ export function overview({ topics, discovered, notes: remarks, all_topics_job: j
       h('span.muted', count(topics.length, 'topic'), places.size === 1 && [' ', ...places], details.map((text) => ', ' + text)),
       h('span.grow'),
       h('a', { id: 'recover', href: '#/all/dead_letter' }, 'Recover all topics'),
-      h('input', { type: 'search', value: search, oninput, placeholder: 'Search topics and queues', 'aria-label': 'Search topics and queues', spellcheck: 'false' })),
+      h('input', { 'data-key': `search ${view.links}`, type: 'search', value: search, oninput, placeholder: 'Search topics and queues', 'aria-label': 'Search topics and queues', spellcheck: 'false' })),
     job?.state === 'running' && h('div.notice', h('a', { href: '#/all/' + job.role }, 'A job is running on all topics'), progress(job)),
     finder('', topics.some((t) => t.has_hold_queues)),
     h('section.panel',

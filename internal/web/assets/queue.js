@@ -6,11 +6,11 @@ import { linkTo, settingsOf, showsLink, updateAddress } from './address.js';
 import { runJob } from './api.js';
 import { h, redraw } from './dom.js';
 import { asRequest, describe, field, idField, isEdited, isSet, resolved, timeFields, typedFilter, untyped } from './filter.js';
-import { findIn } from './find.js';
 import { fieldOf, groupingFields, groupTable, label, timeOf } from './groups.js';
+import { hasMessage, isPartial, linkNotice, notFound, reveal } from './linked.js';
 import { knownID, message } from './message.js';
 import { ago, clock, count, due, empty, gaps, name, notes, notice, number, panel, sentence } from './parts.js';
-import { listing, pageOf, pageStart } from './table.js';
+import { listing, pageOf, turnTo } from './table.js';
 
 // What was scanned stays in memory, so that navigation never needs another scan. The groups, the list and every action
 // cover only the messages that match filter. submitted has the fields as they were when that filter was read from them.
@@ -26,6 +26,7 @@ export function queue(t, { role, link }, { writable, accept_loss: acceptLoss }) 
     states.set(key, { ...blank(), own: new Set(), target: { topic: t.id, role }, waiting, typed: untyped(), by: '', header: '', links: 0 });
   }
   const s = states.get(key);
+  if (s.list) s.list.shown = shownMessage(s);
   follow(s, link);
 
   // The server reports jobs of other tabs, and those from before a reload.
@@ -42,7 +43,7 @@ export function queue(t, { role, link }, { writable, accept_loss: acceptLoss }) 
     tools(s, running),
     isSet(s.filter) && h('p.muted', describeShown(s).map((text) => [text, ' · ']),
       h('button.link', { id: 'clear', disabled: Boolean(running), onclick: () => clearFilter(s) }, 'Clear the filter')),
-    s.linked && linkNotice(s, running),
+    s.linked && linkNotice(s.linked, running, () => openLink(s, s.linked)),
     running && h('div.notice', progress(running)),
     job && job.state !== 'running' && !scanned && outcome(job),
     s.scan && scanProblems(s.scan, acceptLoss),
@@ -52,34 +53,39 @@ export function queue(t, { role, link }, { writable, accept_loss: acceptLoss }) 
   ];
 }
 
+// queueBadge is the count in a queue's tab. The broker counts all messages of a shared queue, and only a scan tells
+// how many are the topic's.
+export function queueBadge(t, q) {
+  const s = states.get(`${t.id}/${q.role}`);
+  const summary = s?.summary;
+  const isCurrent = summary?.scanned === q.messages && !summary?.handled && !summary?.outdated;
+
+  let text = number(q.messages);
+  if (isCurrent && hasOthers(s)) text = `${number(summary.count)} of ${text}`;
+  else if (q.shared && q.messages > 0) text += ' shared';
+  return h('span.badge', { class: q.messages > 0 && 'bad' }, text);
+}
+
+// hasOthers says that the groups leave out scanned messages, although there is no filter.
+const hasOthers = (s) => Boolean(s.summary) && !s.waiting && !isSet(s.filter) && s.summary.count < s.summary.scanned;
+
 // follow takes the view from the address when the user arrives, and afterwards keeps the address up to date.
 function follow(s, link) {
   const hasArrived = link !== s.link;
   s.link = link;
 
   if (hasArrived && !showsLink(s, link)) {
-    Object.assign(s, blank(), settingsOf(link, s.target));
+    Object.assign(s, blank(), settingsOf(link, s.target), { opening: null });
     s.links++; // new fields replace those that the user has typed in
   }
   updateAddress(s, hasArrived);
 }
 
-function linkNotice(s, running) {
-  const id = s.linked.get('id');
-  const hasMessage = id || s.linked.has('key');
-  const text = hasMessage
-    ? ['This link leads to ', id ? ['message ', name(id)] : 'one message', '. Finding it scans the queue.']
-    : 'This link leads to the result of a scan. Showing it scans the queue again.';
-  return h('div.notice', h('div.actions', h('span.grow', text),
-    h('button.primary', { id: 'linked', disabled: Boolean(running), onclick: () => openLink(s, s.linked) },
-      hasMessage ? 'Show the message' : 'Show the result')));
-}
-
 const describeShown = (s) => describe(s.filter, s.listedIDs);
 
-function extentOf({ replicas, missing, messages: depth }) {
+function extentOf({ replicas, missing, shared, messages: depth }) {
   if (replicas != null) return replicas > 0 && `· a scan asks ${replicas === 1 ? 'the instances at 1 address' : `the instances at ${number(replicas)} addresses`}`;
-  return missing ? 'is missing' : depth != null && `has ${count(depth)}`;
+  return missing ? 'is missing' : depth != null && `has ${count(depth)}${shared ? ' of all the topics that share it' : ''}`;
 }
 
 const unscanned = (q) => empty(q.messages === 0 ? 'The queue is empty' : 'This queue has not been scanned',
@@ -196,32 +202,82 @@ async function list(s, given, submitted, group) {
   if (group) document.querySelector('.messages [data-row]')?.focus();
 }
 
-// openLink repeats the scans that led to a link's view, and opens its message.
+// openLink repeats the scans that led to a link's view, and opens its message. If a scan fails, the link waits again.
 async function openLink(s, link) {
-  if (link.has('by')) {
-    await summarize(s);
-    if (s.scan.state !== 'done') return;
-  }
+  s.linked = null;
+  s.opening = link;
+  const isOnTrack = () => s.opening === link && (!s.scan || s.scan.state === 'done');
 
-  const group = s.summary?.groups?.find((g) => g.id === link.get('list'));
-  if (group) await list(s, s.filter, s.submitted, group);
-  else if (link.get('list') === 'all') await list(s, s.summary ? s.filter : typedFilter(s), typedFilter(s));
+  s.scan = null;
+  if (link.has('by')) await summarize(s);
+  if (isOnTrack()) await listLinked(s, link);
+  if (isOnTrack() && hasMessage(link)) await openMessage(s, { id: link.get('id'), key: link.get('key') });
+  if (s.opening !== link) return; // the user has followed another link
 
-  const [id, key] = [link.get('id'), link.get('key')];
-  if (!id && !key) return;
-  if (s.scan && s.scan.state !== 'done') return;
-
-  // The message may be further back, or may have failed again with another error.
-  if (!s.list?.messages.some((m) => m.key === key)) {
-    clearFields(s);
-    await list(s, id ? { ids: [id] } : { keys: [key] }, untyped());
-    if (s.scan.state !== 'done') return;
-  }
-
-  const index = s.list.messages.findIndex((m) => m.key === key);
-  s.list.opened = s.list.messages[index];
-  s.list.view.start = pageStart(Math.max(0, index));
+  const isOpen = isOnTrack();
+  s.opening = null;
+  s.linked = isOpen ? null : link;
   redraw();
+  if (isOpen) reveal(link);
+}
+
+async function listLinked(s, link) {
+  const group = s.summary?.groups?.find((g) => g.id === link.get('list'));
+  const isSearch = !link.has('by') && isSet(typedFilter(s));
+
+  if (group) await list(s, s.filter, s.submitted, group);
+  else if (link.get('list') === 'all' || isSearch) await list(s, s.summary ? s.filter : typedFilter(s), typedFilter(s));
+}
+
+// openMessage opens the message of a link. It may be further back than the list goes, or may have failed again with
+// another error, so it is fetched beside the view.
+async function openMessage(s, wanted) {
+  const hasKey = (m) => m.key === wanted.key;
+  const lookup = wanted.id ? { ids: [wanted.id] } : { keys: [wanted.key] };
+
+  // Without a view, the message is the filter, so that no button beside it acts on the whole queue.
+  if (!s.summary && !s.list) {
+    await list(s, lookup, untyped());
+    if (s.list?.messages.some(hasKey)) open(s, s.list.messages.find(hasKey));
+    return;
+  }
+
+  if (s.list?.messages.some(hasKey)) {
+    open(s, s.list.messages.find(hasKey));
+    return;
+  }
+
+  const job = await scan(s, lookup, listRequest());
+  if (!job || (!s.summary && !s.list)) return;
+  s.list ??= { isLookup: true, messages: [], view: { start: 0 } };
+
+  const found = job.messages?.find(hasKey) ?? job.messages?.[0];
+  if (!found) {
+    s.list.absent = { ...wanted, job };
+    return;
+  }
+
+  const listed = s.list.messages.find((m) => m.key === found.key);
+  if (!listed) {
+    s.list.fetched = found;
+    s.list.messages.unshift(found);
+  }
+  open(s, listed ?? found);
+}
+
+function open(s, m) {
+  s.list.opened = m;
+  s.list.absent = null;
+  turnTo(s.list.view, messageColumns(s), s.list.messages, m);
+}
+
+// withoutFetched leaves out the message that a link has added to a list. From then on it is an ordinary row.
+function withoutFetched(listed, loaded) {
+  const index = loaded.findIndex((m) => m.key === listed.fetched?.key);
+  if (index < 0) return loaded;
+
+  listed.fetched = null;
+  return loaded.toSpliced(index, 1);
 }
 
 async function loadMore(s) {
@@ -230,7 +286,10 @@ async function loadMore(s) {
   // A refusal is drawn beside the button, because the top of the page is out of sight.
   old.refusal = s.scan.state === 'refused' && s.scan;
   if (old.refusal) s.scan = null;
-  if (job) Object.assign(old, { id: job.id, more: job.more, notes: job.notes, messages: old.messages.concat(job.messages ?? []) });
+  if (job) {
+    const loaded = job.messages ?? [];
+    Object.assign(old, { id: job.id, more: job.more, notes: job.notes, messages: old.messages.concat(withoutFetched(old, loaded)) });
+  }
   redraw();
 }
 
@@ -256,7 +315,8 @@ function forget(s, job, previewed) {
 
   if (keys.size > 0) {
     listed.messages = listed.messages.filter((m) => !keys.has(m.key));
-    if (listed.group) listed.group.count -= job.count;
+    // The message that a link has added may be in another group.
+    if (listed.group && !keys.has(listed.fetched?.key)) listed.group.count -= job.count;
     else if (summary) summary.outdated = true;
   } else if (!listed?.group || ids.has(listed.group.id)) {
     s.list = null;
@@ -310,51 +370,84 @@ function groups(s, running) {
   const extent = [
     `Scanned ${number(scanned)} of ${count(found)} at ${clock(ended)}`,
     isSet(s.filter) && `${number(matched)} ${matched === 1 ? 'matches' : 'match'}`,
+    hasOthers(s) && `${number(matched)} ${matched === 1 ? 'belongs' : 'belong'} to this topic`,
     handled > 0 && `${number(handled)} handled since`,
   ];
   const hasHandledGroup = all?.some((g) => g.count <= 0 && !g.isGone);
   return panel('Groups', extent.filter(Boolean).join('; '),
     outdated && notice('warn', 'These counts are from before the last action: scan again to update them'),
-    all?.length > 0 ? groupTable(s, running, select, peek) : empty('No messages found'),
+    all?.length > 0 ? groupTable(s, running, select, peek) : empty(isPartial(s.summary) ? 'Not found among the scanned messages' : 'No messages found'),
     hasHandledGroup && h('p.muted', 'A handled group can have later arrivals: scan again to count them.'),
     notes(s.summary.notes));
 }
 
-// findButton offers to look elsewhere for the one ID that a queue lacks.
-function findButton(t, { ids, id_list: list }) {
-  const id = ids?.[0] ?? list?.match(/^\s*([^\s,;]+)\s*$/)?.[1];
-  return id && h('button', { id: 'find-elsewhere', onclick: () => findIn(t.id, id) }, 'Find what happened to it');
+const messageColumns = (s) => [
+  [''], ['Message ID', knownID], ['>Attempts', (m) => m.attempts],
+  s.waiting ? ['>Due', (m) => timeOf(m.waiting.due_at)] : ['>Replays', (m) => m.replays], ['>Failed', (m) => timeOf(m.set_aside_at)],
+];
+
+// shownMessage is the message that the user has opened, or else the first one of the page.
+function shownMessage(s) {
+  const page = pageOf(s.list.view, messageColumns(s), s.list.messages);
+  return page.includes(s.list.opened) ? s.list.opened : page[0];
+}
+
+// absentMessage takes the place of a link's message that was not found beside the view.
+function absentMessage(t, s, running) {
+  const { absent } = s.list;
+  const lookAgain = async () => {
+    await openMessage(s, absent);
+    redraw();
+  };
+  return notFound(t, absent.job, { gone: 'The linked message is no longer here', id: absent.id, running, lookAgain });
+}
+
+function emptyList(t, s, running) {
+  const { ids, keys, id_list: pasted } = s.filter;
+  const { group } = s.list;
+
+  let gone = 'No messages found';
+  if (ids || keys) gone = 'The linked message is no longer here';
+  else if (group) gone = 'These messages are no longer here';
+
+  const id = ids?.[0] ?? pasted?.match(/^\s*([^\s,;]+)\s*$/)?.[1];
+  return notFound(t, s.list, { gone, id, running, lookAgain: () => list(s, s.filter, s.submitted, group) });
+}
+
+function listExtent(s) {
+  const { messages: all, group, more, fetched, isLookup } = s.list;
+  if (isLookup) return 'Only the linked message';
+
+  const n = all.filter((m) => m !== fetched).length;
+  const listed = group
+    ? [`${number(n)} of ${number(Math.max(n, group.count))}: `, h('bdi', label(s.summary.field, group))]
+    : (more ? 'The first ' : '') + count(n);
+  return [listed, n < all.length && ', and the linked message'];
 }
 
 function messages(t, s, running) {
-  const messageColumns = [
-    [''], ['Message ID', knownID], ['>Attempts', (m) => m.attempts],
-    s.waiting ? ['>Due', (m) => timeOf(m.waiting.due_at)] : ['>Replays', (m) => m.replays], ['>Failed', (m) => timeOf(m.set_aside_at)],
-  ];
-  const { messages: all, group, more, view, refusal } = s.list;
-  const shown = pageOf(view, messageColumns, all);
-  const opened = shown.includes(s.list.opened) ? s.list.opened : shown[0];
-  const open = (m) => () => {
-    s.list.opened = m;
+  const { messages: all, group, more, view, refusal, shown, fetched, absent } = s.list;
+  const opened = absent ? null : shown;
+  const onOpen = (m) => () => {
+    open(s, m);
     redraw();
   };
   // Tab stops only at the open row, and goes on to its message. The arrow keys reach the other rows.
-  const tabindex = (m) => m !== opened && -1;
+  const tabindex = (m) => m !== shown && -1;
   const row = (m) => h('tr', { class: m === opened && 'current' },
     checkbox(s.keys, s.groups, m.key, knownID(m) || 'message', running, tabindex(m)),
-    h('td.wide', h('button.link', { 'data-row': true, tabindex: tabindex(m), onclick: open(m), 'aria-current': m === opened && 'true' }, name(knownID(m) || '(no ID)')),
-      !group && h('small.muted.block', h('bdi', (m.error || m.reason).slice(0, 100)))),
+    h('td.wide', h('button.link', { 'data-row': true, tabindex: tabindex(m), onclick: onOpen(m), 'aria-current': m === opened && 'true' }, name(knownID(m) || '(no ID)')),
+      m === fetched && h('span.badge', 'linked'),
+      (!group || m === fetched) && h('small.muted.block', h('bdi', (m.error || m.reason).slice(0, 100)))),
     h('td.num', m.attempts ?? '–'),
     s.waiting ? h('td.num', due(m.waiting.due_at)) : h('td.num', { class: !m.replays && 'muted' }, number(m.replays)),
     h('td.num', ago(m.set_aside_at)));
-  const extent = group
-    ? [`${number(all.length)} of ${number(Math.max(all.length, group.count))}: `, h('bdi', label(s.summary.field, group))]
-    : (more ? 'The first ' : '') + count(all.length);
-  return panel('Messages', extent,
+  const detail = absent ? absentMessage(t, s, running) : opened && message(opened, t.group_title, linkTo(s, opened));
+  return panel('Messages', listExtent(s),
     s.list.outdated && notice('warn', 'This list is from before the last action: some of these messages have left'),
     all.length === 0
-      ? empty(group || s.filter.ids || s.filter.keys ? 'These messages are no longer here' : 'No messages found', findButton(t, s.filter))
-      : h('div.split', listing('messages', view, messageColumns, all, row), message(opened, t.group_title, linkTo(s, opened))),
+      ? detail ?? emptyList(t, s, running)
+      : h('div.split', listing('messages', view, messageColumns(s), all, row), detail),
     refusal && notice('warn', 'No more messages were loaded', h('p', sentence(refusal.error)),
       refusal.isGone && h('button', { id: 'list-again', disabled: Boolean(running), onclick: () => list(s, s.filter, s.submitted, group) }, 'List again')),
     more && !refusal?.isGone && h('p.actions.pager',

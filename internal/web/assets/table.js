@@ -7,7 +7,7 @@ const pageSize = 100;
 const collator = new Intl.Collator('en', { numeric: true });
 
 const isRight = (heading) => heading.startsWith('>');
-const titleOf = (heading) => heading.replace(/^>/, '');
+export const titleOf = (heading) => heading.replace(/^>/, '');
 const th = (heading, attributes, content) => h(isRight(heading) ? 'th.num' : 'th', { scope: 'col', ...attributes }, content);
 
 // The keyboard scrolls a listing through its rows, and any other table through its frame.
@@ -53,7 +53,11 @@ function pager(kind, view, total) {
     h('span.muted', `${number(view.start + 1)} to ${number(Math.min(total, view.start + pageSize))} of ${number(total)}`));
 }
 
-export const pageStart = (index) => index - (index % pageSize);
+// turnTo turns to the page that has an item.
+export function turnTo(view, columns, items, item) {
+  const index = sorted(view, columns, items).indexOf(item);
+  view.start = index - (index % pageSize);
+}
 
 export function pageOf(view, columns, items) {
   if (view.start >= items.length) view.start = 0;
