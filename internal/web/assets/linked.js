@@ -21,14 +21,14 @@ export const isPartial = (job) => Boolean(job.missed > 0 || job.incomplete);
 const findButton = (t, id) => id && h('button', { id: 'find-elsewhere', onclick: () => findIn(t.id, id) }, 'Find what happened to it');
 
 // notFound takes the place of the messages that a scan has not found. gone is the title if the scan was complete.
-export function notFound(t, job, { gone, id, running, lookAgain }) {
+export function notFound(t, job, { gone, id, running, tryAgain }) {
   if (!isPartial(job)) return empty(gone, findButton(t, id));
 
   const reason = job.role === 'waiting'
-    ? 'The scan could not see every retry.'
-    : 'Another reader may hold messages, or the scan could not reach or judge them.';
-  return empty('Not found among the scanned messages', h('p', reason, ' What you are looking for may still be here.'),
-    h('button', { id: 'look-again', disabled: Boolean(running), onclick: lookAgain }, 'Look again'),
+    ? 'The scan could not see every retry, so a match may still be waiting.'
+    : 'Another reader may hold a match, or the scan could not read it. It may still be in the queue.';
+  return empty('Not found among the scanned messages', h('p', reason),
+    h('button', { id: 'try-again', disabled: Boolean(running), onclick: tryAgain }, 'Try again'),
     findButton(t, id));
 }
 

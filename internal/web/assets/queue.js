@@ -85,7 +85,7 @@ const describeShown = (s) => describe(s.filter, s.listedIDs);
 
 function extentOf({ replicas, missing, shared, messages: depth }) {
   if (replicas != null) return replicas > 0 && `· a scan asks ${replicas === 1 ? 'the instances at 1 address' : `the instances at ${number(replicas)} addresses`}`;
-  return missing ? 'is missing' : depth != null && `has ${count(depth)}${shared ? ' of all the topics that share it' : ''}`;
+  return missing ? 'is missing' : depth != null && `has ${count(depth)}${shared ? ' and is shared with other topics' : ''}`;
 }
 
 const unscanned = (q) => empty(q.messages === 0 ? 'The queue is empty' : 'This queue has not been scanned',
@@ -395,11 +395,11 @@ function shownMessage(s) {
 // absentMessage takes the place of a link's message that was not found beside the view.
 function absentMessage(t, s, running) {
   const { absent } = s.list;
-  const lookAgain = async () => {
+  const tryAgain = async () => {
     await openMessage(s, absent);
     redraw();
   };
-  return notFound(t, absent.job, { gone: 'The linked message is no longer here', id: absent.id, running, lookAgain });
+  return notFound(t, absent.job, { gone: 'The linked message is no longer here', id: absent.id, running, tryAgain });
 }
 
 function emptyList(t, s, running) {
@@ -411,7 +411,7 @@ function emptyList(t, s, running) {
   else if (group) gone = 'These messages are no longer here';
 
   const id = ids?.[0] ?? pasted?.match(/^\s*([^\s,;]+)\s*$/)?.[1];
-  return notFound(t, s.list, { gone, id, running, lookAgain: () => list(s, s.filter, s.submitted, group) });
+  return notFound(t, s.list, { gone, id, running, tryAgain: () => list(s, s.filter, s.submitted, group) });
 }
 
 function listExtent(s) {

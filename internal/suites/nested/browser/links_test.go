@@ -90,12 +90,12 @@ func TestUILinkTellsAHeldMessageFromOneThatHasLeft(t *testing.T) {
 
 	b.Must(reader.Close())
 	b.waitDepth("orders-dlq", 1)
-	page.click("#look-again")
+	page.click("#try-again")
 	page.has(".messages [aria-current]", "m000")
 
 	// The broker's statistics may still count the reader's message.
 	page.follow(queue + "?id=absent")
-	page.waitFor(`document.querySelector('#look-again:enabled')?.click() ||
+	page.waitFor(`document.querySelector('#try-again:enabled')?.click() ||
 		document.body.textContent.includes('The linked message is no longer here')`)
 }
 
