@@ -115,6 +115,12 @@ func (a *app) printGroups(s ops.Summary, top int, hasCustomGrouping, isFiltered 
 		if g.Example != g.Error {
 			t.addField("example", g.Example)
 		}
+		for _, text := range g.Errors {
+			t.addField("includes", text)
+		}
+		if g.HasMoreErrors {
+			t.addField("includes", "further errors")
+		}
 		t.addField("topics", strings.Join(slices.Sorted(maps.Keys(g.Topics)), ", "))
 		t.addField("failed in", g.Source)
 		t.addField("routing key", g.RoutingKey)
@@ -147,6 +153,9 @@ func (a *app) printGroups(s ops.Summary, top int, hasCustomGrouping, isFiltered 
 			actions = "select"
 		}
 		a.printf("\nTo %s a group, pass its id: --group %s\n", actions, groups[0].ID)
+		if slices.ContainsFunc(groups, func(g ops.Group) bool { return len(g.Errors) > 0 }) {
+			a.printf("To split a group that includes several errors, pass --by cause,error.\n")
+		}
 		if isFiltered {
 			a.printf("Repeat your filters and --limit too: the id alone also selects the messages that they left out.\n")
 		}

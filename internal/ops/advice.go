@@ -1,8 +1,11 @@
 package ops
 
 import (
+	"context"
 	"fmt"
+	"os"
 	"strconv"
+	"strings"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -49,3 +52,25 @@ func InQueues(names ...string) string {
 }
 
 func quotedList(names []string) string { return "[" + topology.QuotedList(names) + "]" }
+
+// noAnswer takes the place of Go's words for a timeout.
+const noAnswer = "the broker does not answer (check that it is running and can be reached)"
+
+var timeoutWords = strings.NewReplacer(
+	context.DeadlineExceeded.Error(), noAnswer,
+	os.ErrDeadlineExceeded.Error(), noAnswer,
+)
+
+// ExplainTimeout rewords the error of a request to the broker that has timed out, and returns other errors unchanged.
+// It goes by the text, because some clients keep only that.
+func ExplainTimeout(err error) error {
+	if err == nil {
+		return nil
+	}
+
+	text := timeoutWords.Replace(err.Error())
+	if text == err.Error() {
+		return err
+	}
+	return fmt.Errorf("%s%.0w", text, err) // wraps err without printing it
+}

@@ -52,7 +52,16 @@ func (f FailedMessages[M]) open(ctx context.Context, role topology.Role) (openQu
 	if q.source, err = FailedQueue(f.Manifest, role); err == nil {
 		q.Queue, err = f.Open(ctx, q.source)
 	}
-	return q, err
+	return q, ExplainTimeout(err)
+}
+
+// run is the queue's Run, with errors that explain a timeout.
+func (q openQueue[M]) run(ctx context.Context, to transfer.Target, s transfer.Selection[M]) (transfer.Report, error) {
+	r, err := q.Run(ctx, to, s)
+	for i, f := range r.Failures {
+		r.Failures[i].Err = ExplainTimeout(f.Err)
+	}
+	return r, ExplainTimeout(err)
 }
 
 // messageParser is a [Topic] that can parse a message that another topic has read from a queue that both share.
@@ -119,7 +128,8 @@ func (q openQueue[M]) scan(ctx context.Context, o PeekOptions, discard bool) (ou
 			return true
 		}
 	}
-	r, err := q.Run(ctx, transfer.Target{OtherTopics: o.OtherTopics, AcceptLoss: o.AcceptLoss}, selection)
+	blockers := q.watchBlockers(&selection)
+	r, err := q.run(ctx, transfer.Target{OtherTopics: o.OtherTopics, AcceptLoss: o.AcceptLoss}, selection)
 	out.Found, out.Scanned, out.Others, out.Missed, out.Lost = r.Found, r.Scanned(), r.Others, r.Missed, r.Lost
 	out.Unacked, out.Consumers, out.Notes = r.Unacked, r.Consumers, append(out.notes(), r.Warnings...)
 	out.mayBeLate = r.MayBeLate
@@ -128,6 +138,9 @@ func (q openQueue[M]) scan(ctx context.Context, o PeekOptions, discard bool) (ou
 	if r.Unacked != nil && (o.Limit == 0 || out.Matched < o.Limit) {
 		out.Missed += int(*r.Unacked)
 	}
+	blocked, blockedNotes := blockers.explain(r)
+	out.Blocked = blocked
+	out.Notes = append(blockedNotes, out.Notes...)
 	if r.Missed > 0 {
 		out.Notes = append(out.Notes, fmt.Sprintf("%s: %s.", out.Coverage(), r.Advice))
 	}
@@ -164,14 +177,17 @@ func (f FailedMessages[M]) Move(ctx context.Context, role topology.Role, o MoveO
 	if o.Filter != nil {
 		selection.Filter = func(stored M) bool { return unknown.selects(o.Filter, new(q.Message(q.source, stored))) }
 	}
-	r, err := q.Run(ctx, o.Target, selection)
+	blockers := q.watchBlockers(&selection)
+	r, err := q.run(ctx, o.Target, selection)
 	// A negative Left means that the queue's depth is unknown. If nothing was scanned either, the move never began.
 	if err != nil && r.Left < 0 && r.Scanned() == 0 {
 		return NotMoved(), err
 	}
 	out := MoveResult{Report: r, Unacked: r.Unacked, Unknown: unknown}
 	out.Skipped -= out.Undecided
-	out.Notes = slices.Concat(unknown.notes(), r.Warnings)
+	blocked, blockedNotes := blockers.explain(r)
+	out.Blocked = blocked
+	out.Notes = slices.Concat(blockedNotes, unknown.notes(), r.Warnings)
 	if err == nil && r.Missed > 0 {
 		out.MissedAdvice = r.Advice
 	}
@@ -191,7 +207,7 @@ func (f FailedMessages[M]) Purge(ctx context.Context, role topology.Role, o Purg
 		if r.Unacked != nil {
 			out.Kept = *r.Unacked
 		}
-		return out, err
+		return out, ExplainTimeout(err)
 	}
 
 	o.needsTwoScans = q.Abilities().PurgesInTwoRuns && !o.Counted

@@ -46,6 +46,10 @@ type Group struct {
 	// Example is the root cause of the first message. Both lack their middle if they are long.
 	Error   string `json:"error"`
 	Example string `json:"example,omitempty"`
+	// Errors has the first whole errors in alphabetical order, if a group of [ByInnermost] has several.
+	// HasMoreErrors says that the list is not complete.
+	Errors        []string `json:"errors,omitempty"`
+	HasMoreErrors bool     `json:"more_errors,omitempty"`
 	// Source is the queue in which the messages failed.
 	Source string `json:"source"`
 	// RoutingKey has # in place of ids.
@@ -177,6 +181,7 @@ func (by grouping) groupOf(msg *Message) Group {
 			line := rootCause(msg)
 			masked := maskError(line)
 			if field == ByInnermost {
+				g.Errors = []string{wholeError(masked, msg.Cause)}
 				masked = innermostCause(strings.TrimPrefix(line, msg.Cause+": "))
 			}
 			g.Error, g.Example = shorten(masked), strings.Clone(topology.Shorten(line, maxGroupTextBytes))
@@ -289,6 +294,7 @@ func truncate(text string, n int) string {
 // plus returns the group with the messages of another group too.
 func (g Group) plus(other Group) Group {
 	g.Count += other.Count
+	g = g.plusErrors(other)
 	if g.Topics == nil {
 		g.Topics = other.Topics
 	} else {

@@ -35,7 +35,23 @@ func formerQueues(ctx context.Context, topic Topic, q topology.ManifestQueue) ([
 }
 
 // leftover is a place with failed messages from before a rename, which a replay of all topics does not reach.
-type leftover struct{ queue, note string }
+// replay, if set, is the command that replays all of them.
+type leftover struct{ queue, note, replay string }
+
+// withCommands ends each note with its command. The command has no filter and no limit, so it is only a dry run unless
+// the user has asked to replay all messages (O8).
+func withCommands(leftovers []leftover, replaysAll bool) []leftover {
+	for i, l := range leftovers {
+		switch {
+		case l.replay == "":
+		case replaysAll:
+			leftovers[i].note += " run: " + l.replay
+		default:
+			leftovers[i].note += " add your filters to this dry run: " + l.replay + " --dry-run"
+		}
+	}
+	return leftovers
+}
 
 // retiredLeftovers finds the messages in the predecessors of a set's queue.
 func (s *TopicSet) retiredLeftovers(ctx context.Context, q *setQueue, reader Topic) ([]leftover, error) {
@@ -48,12 +64,17 @@ func (s *TopicSet) retiredLeftovers(ctx context.Context, q *setQueue, reader Top
 		switch {
 		case s.Has(q.place, old.Name):
 		case old.Err != nil:
-			found = append(found, leftover{old.Name, fmt.Sprintf("queue %q may have messages from before a rename, and "+
-				"could not be read: %v. If it was deleted, run: %s", old.Name, old.Err, old.Forget)})
+			found = append(found, leftover{
+				queue: old.Name,
+				note: fmt.Sprintf("queue %q may have messages from before a rename, and could not be read: %v. "+
+					"If it was deleted, run: %s", old.Name, old.Err, old.Forget),
+			})
 		case old.Messages > 0:
-			found = append(found, leftover{old.Name, fmt.Sprintf("queue %q has %s from before a rename. "+
-				"For those, run: redeliver %s replay %s",
-				old.Name, MessageCount(old.Messages), s.commandName(), selectorOf(byName, old.Name))})
+			found = append(found, leftover{
+				queue:  old.Name,
+				note:   fmt.Sprintf("queue %q has %s from before a rename. For those,", old.Name, MessageCount(old.Messages)),
+				replay: fmt.Sprintf("redeliver %s replay %s", s.commandName(), selectorOf(byName, old.Name)),
+			})
 		}
 	}
 	return found, err
@@ -84,10 +105,13 @@ func (s *TopicSet) renamedLeftovers(ctx context.Context, q *setQueue, skipped ma
 	var found []leftover
 	for _, origin := range slices.Sorted(maps.Keys(skipped)) {
 		if m, isRenamed := successors[origin]; isRenamed {
-			found = append(found, leftover{q.Name, fmt.Sprintf("%s failed in %q before its rename to %q. "+
-				"Unless another topic has taken that name, run: redeliver %s replay %s --other-topics --to %s --where %s",
-				MessageCount(skipped[origin]), origin, m.WorkQueue.Name, s.commandName(), selectorOf(m, q.Name),
-				ShellQuote(m.WorkQueue.Name), ShellQuote(InQueues(origin)))})
+			found = append(found, leftover{
+				queue: q.Name,
+				note: fmt.Sprintf("%s failed in %q before its rename to %q. Unless another topic has taken that name,",
+					MessageCount(skipped[origin]), origin, m.WorkQueue.Name),
+				replay: fmt.Sprintf("redeliver %s replay %s --other-topics --to %s --where %s", s.commandName(),
+					selectorOf(m, q.Name), ShellQuote(m.WorkQueue.Name), ShellQuote(InQueues(origin))),
+			})
 		}
 	}
 	return found, nil

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -81,7 +80,12 @@ func summarize(fields []string, scan func(each func(*Message) error) (PeekResult
 		s.Notes = append(s.Notes, fmt.Sprintf("only the first %s groups are counted, which leaves out %s; "+
 			"group by fewer fields, or add a filter.", FormatCount(maxGroups), MessageCount(s.Ungrouped)))
 	}
-	s.Groups = slices.AppendSeq(s.Groups, maps.Values(groups))
+	for _, g := range groups {
+		if len(g.Errors) == 1 { // Error and Example say it
+			g.Errors = nil
+		}
+		s.Groups = append(s.Groups, g)
+	}
 	slices.SortFunc(s.Groups, func(a, b Group) int { return cmp.Or(b.Count-a.Count, cmp.Compare(a.ID, b.ID)) })
 	return s, err
 }

@@ -65,7 +65,9 @@ func (s *TopicSet) Select(ctx context.Context, f Filter, limit int, progress Set
 	}
 
 	ignore := func(*Message) error { return nil }
-	report, err := s.scan(ctx, &setScan{filter: f, progress: progress, each: ignore, remember: remember})
+	report, err := s.scan(ctx, &setScan{
+		filter: f, progress: progress, each: ignore, remember: remember, replaysAll: f == nil && limit == 0,
+	})
 	report.share(limit)
 	return &SetSelection{SetReport: report, set: s, plans: plans}, err
 }

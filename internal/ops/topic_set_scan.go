@@ -46,6 +46,8 @@ type setScan struct {
 	remember func(*setQueue, *topology.Manifest, *Message) (isCopy bool)
 	// matched, if set, receives each matching message with its queue.
 	matched func(*setQueue, *Message)
+	// replaysAll says that the scan is for a replay without a filter or a limit.
+	replaysAll bool
 }
 
 // queueScan is the result of one queue. In matches, nil stands for an unknown topic.
@@ -154,7 +156,7 @@ func (s *TopicSet) scanQueue(ctx context.Context, q *setQueue, how *setScan, pro
 	defer how.mu.Unlock()
 	renamed, renamedErr := s.renamedLeftovers(ctx, q, skipped)
 
-	scan.leftovers = slices.Concat(retired, renamed)
+	scan.leftovers = withCommands(slices.Concat(retired, renamed), how.replaysAll)
 	scan.err = cmp.Or(retiredErr, renamedErr)
 	return scan
 }
@@ -171,6 +173,7 @@ func (r *SetReport) addScan(scan queueScan) {
 	r.Missed += peek.Missed
 	r.Lost += peek.Lost
 	r.Undecided += peek.Undecided
+	r.Blocked += peek.Blocked
 
 	rest := TopicCount{Scope: q.place.Scope, Queue: q.Name, Matched: matches[nil]}
 	delete(matches, nil)

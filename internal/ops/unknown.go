@@ -14,6 +14,8 @@ type Unknown struct {
 	// their number is unknown too.
 	Unaccounted int  `json:"unaccounted,omitempty"`
 	IsUncounted bool `json:"uncounted,omitempty"`
+	// Blocked counts the missed messages that wait in their FIFO groups behind messages that are not selected.
+	Blocked int `json:"blocked,omitempty"`
 	// Unanswered lists the replicas whose retries are missing from the result.
 	Unanswered []string `json:"unanswered,omitempty"`
 	// LeftBehind lists the queues with messages from before a rename, which a run for all topics has not covered.

@@ -57,6 +57,8 @@ type Abilities struct {
 	// PurgesInTwoRuns says that a run with [Selection.Discard] could delete a late arrival. It must therefore select
 	// only what a run with [Selection.Records] has found.
 	PurgesInTwoRuns bool
+	// BlocksGroups says that a message that stays in the queue hides the later messages of its group from the run.
+	BlocksGroups bool
 }
 
 // Check returns an error if the target uses an option that the broker lacks.

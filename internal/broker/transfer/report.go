@@ -31,6 +31,8 @@ type Report struct {
 	// Missed is how many messages the run should have scanned and did not, and Advice says why and what to do.
 	Missed int
 	Advice string
+	// IsBlocked says that the missed messages are behind others of their groups: see [Abilities].BlocksGroups.
+	IsBlocked bool
 	// Lost is how many messages the broker dropped because of the run.
 	Lost int
 	// Unacked is how many unacked messages other clients had at the start; nil if that is not known. Consumers counts

@@ -175,6 +175,7 @@ func (r *run) shouldEnd(ctx context.Context, isLastPoll, overLimit bool) (bool, 
 	}
 	r.Found, r.Missed = r.Scanned()+missed, missed
 	if missed > 0 {
+		r.IsBlocked = obstacle == adviceFIFOScan || obstacle == adviceFIFOBlocked
 		r.Advice = fmt.Sprintf("about %s could not be scanned: %s", plural.Messages(missed), cmp.Or(obstacle, adviceEmpty))
 	}
 	return true, nil
@@ -186,10 +187,9 @@ const (
 		"the rest is out of reach until the queue is shorter"
 	adviceFIFOScan = "in a FIFO queue, a scan reaches at most the first 10 messages of a group; the rest is " +
 		"out of reach until they have left the queue"
-	adviceFIFOBlocked = "in a FIFO queue, a message that stays blocks the rest of its group; to see the messages " +
-		"that stay, " + string(transfer.SeeOtherTopics)
-	adviceDelayed = "SQS does not deliver a delayed message; try again after the queue's delay"
-	adviceEmpty   = "SQS counts them, but did not deliver them for a minute, and another client may have them; " +
+	adviceFIFOBlocked = "in a FIFO queue, a message that stays blocks the rest of its group until it has left the queue"
+	adviceDelayed     = "SQS does not deliver a delayed message; try again after the queue's delay"
+	adviceEmpty       = "SQS counts them, but did not deliver them for a minute, and another client may have them; " +
 		"try again"
 )
 

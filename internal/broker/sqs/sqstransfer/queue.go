@@ -52,7 +52,9 @@ func Sibling(q topology.ManifestQueue, name string) topology.ManifestQueue {
 // IsFIFO reports whether a queue is a FIFO queue. SQS requires the suffix .fifo in such a queue's name.
 func IsFIFO(q topology.ManifestQueue) bool { return strings.HasSuffix(q.Name, ".fifo") }
 
-func (queue) Abilities() transfer.Abilities { return transfer.Abilities{Broker: "Amazon SQS"} }
+func (q queue) Abilities() transfer.Abilities {
+	return transfer.Abilities{Broker: "Amazon SQS", BlocksGroups: IsFIFO(q.source)}
+}
 
 func (q queue) Run(ctx context.Context, to transfer.Target, s Selection) (transfer.Report, error) {
 	o := options{Selection: s, queue: q, to: to}

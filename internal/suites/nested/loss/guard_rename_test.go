@@ -11,6 +11,7 @@ import (
 // printedReplay matches the command that a note recommends. Its words are plain or in single quotes.
 var (
 	printedReplay = regexp.MustCompile(`(?m)run: redeliver (dlq replay .*)$`)
+	printedDryRun = regexp.MustCompile(`(?m)redeliver dlq replay .* --dry-run$`)
 	shellWord     = regexp.MustCompile(`'[^']*'|\S+`)
 )
 
@@ -21,6 +22,13 @@ func (s *site) expectLeftBehind(oldName string, bodies ...string) {
 	const replayAll = "dlq replay --all-topics manifest.json --yes"
 	c := s.command()
 	c.expectExit(1, replayAll, oldName, "rename")
+
+	// The printed command has no filter, so it must not write after a narrower selection.
+	for _, narrower := range []string{replayAll + " --limit 1", replayAll + " --search nothing"} {
+		if output, _ := c.try(strings.Fields(narrower)...); !printedDryRun.MatchString(output) {
+			s.t.Errorf("%s advises no dry run:\n%s", narrower, output)
+		}
+	}
 
 	output, _ := c.try(strings.Fields(replayAll)...)
 	var args []string
