@@ -4,6 +4,8 @@
 //	log.go     the format and the file
 //	run.go     the recorded operations
 //	pause.go   the runs of a pause or a resume
+//	preview.go what the scan before an action has selected and missed
+//	batch.go   the runs of a replay of all topics, as one action
 //	recent.go  the latest actions, for the web page
 package actionlog
 
@@ -50,6 +52,8 @@ type Line struct {
 	OtherIDs   []string `json:"other_ids,omitempty"`
 	// Groups has the errors of the selected groups by their ids, as far as the run has seen their messages.
 	Groups map[string]string `json:"groups,omitempty"`
+	// Errors has the errors of the first messages, if the user chose them by their ids, keys or groups.
+	Errors []string `json:"errors,omitempty"`
 	// Instances and MissedInstances are the addresses that a pause or a resume has changed and missed.
 	Instances       []string `json:"instances,omitempty"`
 	MissedInstances []string `json:"missed_instances,omitempty"`
@@ -74,8 +78,10 @@ type Request struct {
 	Options map[string][]string `json:"options,omitempty"`
 	// Confirmed is how many messages the user confirmed, or 0 without a preview. A run that does fewer is partial.
 	Confirmed int `json:"confirmed,omitempty"`
-	// Batch is the same for the runs of one replay of all topics, which follow each other.
+	// Batch is the same for the runs of one replay of all topics.
 	Batch string `json:"batch,omitempty"`
+	// Preview is set for an action of the page, and for a replay of all topics.
+	Preview *Preview `json:"preview,omitempty"`
 }
 
 // Counts sums up a run. The fields correspond to the counts of [transfer.Report].

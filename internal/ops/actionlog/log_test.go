@@ -3,6 +3,7 @@ package actionlog
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -111,6 +112,34 @@ func TestAPurgeOfFewerThanItsPromptIsPartial(t *testing.T) {
 
 		if got, _, _ := l.Recent(); got[0].Result != want || got[0].Confirmed != offered {
 			t.Errorf("30 of %d: %+v", offered, got[0].Line)
+		}
+	}
+}
+
+func TestTheRunsOfABatchMayOverlap(t *testing.T) {
+	t.Parallel()
+	const (
+		start   = `{"version":1,"run":%q,"event":"start","batch":"x","queue":%[1]q,"confirmed":1%s}` + "\n"
+		message = `{"version":1,"run":%q,"event":"message","result":"done"}` + "\n"
+		end     = `{"version":1,"run":%q,"event":"end","batch":"x","queue":%[1]q,"confirmed":1%s,` +
+			`"result":"done","counts":{"done":1}}` + "\n"
+	)
+	for preview, want := range map[string]string{
+		"":                                     "done, 2 of 2, 2 recorded", // as an older release wrote it
+		`,"preview":{"selected":2,"queues":2}`: "done, 2 of 2, 2 recorded",
+		`,"preview":{"selected":5,"queues":3}`: "partial, 2 of 5, 2 recorded",
+		`,"preview":{"selected":2,"left":1}`:   "partial, 2 of 2, 2 recorded",
+	} {
+		content := fmt.Sprintf(start, "a", preview) + fmt.Sprintf(start, "b", preview) +
+			fmt.Sprintf(message, "a") + fmt.Sprintf(message, "b") + fmt.Sprintf(end, "b", preview)
+		if got, _, _ := newLog(t, content).Recent(); len(got) != 1 || got[0].Result != "" {
+			t.Errorf("while a run goes on: %+v", got)
+		}
+
+		got, _, _ := newLog(t, content+fmt.Sprintf(end, "a", preview)).Recent()
+		a := got[0]
+		if text := fmt.Sprintf("%s, %d of %d, %d recorded", a.Result, a.Counts.Done, a.Confirmed, a.Recorded); text != want {
+			t.Errorf("%s: %s, want %s", preview, text, want)
 		}
 	}
 }

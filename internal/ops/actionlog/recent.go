@@ -23,17 +23,17 @@ const (
 )
 
 // Action is one run: an execution of a replay, move, import or purge. Its Line is the run's end line in the log, or the
-// start line if the run has not ended. The runs of a batch are one action, with their results added to the last line.
+// start line if the run has not ended. The runs of a batch are one action, with the sum of their results.
 type Action struct {
 	Line
 	// Messages are its first messages, and Recorded counts all of them.
 	Messages []Message `json:"messages"`
 	Recorded int       `json:"recorded"`
-	// Queues lists the queues of a batch.
+	// Queues and Topics list those of a batch whose runs have started.
 	Queues []string `json:"queues,omitempty"`
+	Topics []string `json:"topics,omitempty"`
 
-	// earlier sums up the runs of a batch before its last.
-	earlier Line
+	runs batch
 }
 
 // Message is the result of one message.
@@ -109,7 +109,8 @@ func (r *recentCache) add(text []byte) {
 	}
 	i := slices.IndexFunc(r.actions, func(a Action) bool {
 		isSameBatch := line.Batch != "" && a.Batch == line.Batch
-		return a.Run == line.Run || isSameBatch
+		_, isRunning := a.runs.running[line.Run]
+		return a.Run == line.Run || isSameBatch || isRunning
 	})
 	if i < 0 {
 		action := Action{Line: line}
@@ -120,16 +121,15 @@ func (r *recentCache) add(text []byte) {
 		i, r.actions = 0, slices.Insert(r.actions[:min(len(r.actions), maxRecentActions-1)], 0, action)
 	}
 	switch a := &r.actions[i]; line.Event {
-	case eventStart:
-		if a.Run != line.Run {
-			a.earlier = a.Line
-			a.Line = withEarlier(line, a.earlier)
+	case eventStart, eventEnd:
+		if line.Batch == "" {
+			a.Line = line
+			return
 		}
-		if line.Batch != "" && !slices.Contains(a.Queues, line.Queue) {
-			a.Queues = append(a.Queues, line.Queue)
-		}
-	case eventEnd:
-		a.Line = withEarlier(line, a.earlier)
+		a.runs.add(line)
+		a.Line = a.runs.sum()
+		a.Queues = appendNew(a.Queues, line.Queue)
+		a.Topics = appendNew(a.Topics, line.Topic)
 	case eventMessage:
 		a.Recorded++
 		if a.Recorded <= maxRecentIDs {

@@ -76,7 +76,7 @@ func (t loggedTopic) Move(ctx context.Context, role topology.Role, o ops.MoveOpt
 	if err := r.start(); err != nil {
 		return ops.NotMoved(), r.end(err)
 	}
-	o.Observer, o.Filter = r.observe, r.noteGroups(o.Filter)
+	o.Observer, o.Filter = r.observe, r.noteErrors(o.Filter)
 	result, err := t.Topic.Move(ctx, role, o)
 	r.counts.Missed, r.counts.Lost, r.isPartial = result.Missed, result.Lost, result.IsIncomplete()
 	return result, r.end(err)
@@ -95,7 +95,7 @@ func (t loggedTopic) Purge(ctx context.Context, role topology.Role, o ops.PurgeO
 	} else if err := r.start(); err != nil {
 		return ops.PurgeResult{}, r.end(err)
 	}
-	o.Observer, o.Filter = r.observe, r.noteGroups(o.Filter)
+	o.Observer, o.Filter = r.observe, r.noteErrors(o.Filter)
 	result, err := t.Topic.Purge(ctx, role, o)
 	r.counts.Missed, r.counts.Lost, r.isPartial = result.Missed, result.Lost, result.IsIncomplete()
 	return result, r.end(err)
@@ -157,10 +157,26 @@ func (l *Log) newRun(ctx context.Context, line Line) (context.Context, *run) {
 	return ctx, &run{log: l, line: line, ctx: ctx, stop: stop}
 }
 
-// noteGroups returns the filter, extended to record the errors of the selected groups.
-func (r *run) noteGroups(filter ops.Filter) ops.Filter {
+// noteErrors returns the filter, extended to record the errors of the selected groups and of the first messages. Keys
+// and ids alone would tell a reader of the log nothing.
+func (r *run) noteErrors(filter ops.Filter) ops.Filter {
+	options := r.line.Options
+	if filter == nil || len(options["group"])+len(options["key"])+len(options["id"]) == 0 {
+		return filter
+	}
+
 	r.line.Groups = map[string]string{}
-	return ops.NoteGroupErrors(filter, r.line.Options["group"], r.line.Groups)
+	filter = ops.NoteGroupErrors(filter, options["group"], r.line.Groups)
+	selected := 0
+	return func(msg *ops.Message) bool {
+		if !filter(msg) {
+			return false
+		}
+		if selected++; selected <= maxRecentIDs {
+			r.line.Errors = appendNew(r.line.Errors, ops.ErrorOf(msg))
+		}
+		return true
+	}
 }
 
 func (r *run) stopOnError(err error) {
@@ -219,6 +235,9 @@ func (r *run) end(err error) error {
 		line.CancelledBy = CancelledBy(r.ctx)
 	} else if r.isPartial || isShort || *line.Counts != (Counts{Done: line.Counts.Done}) {
 		line.Result = resultPartial
+	}
+	if line.Batch == "" { // the preview of a batch also covers its other runs
+		line = line.withPreview()
 	}
 	r.write(eventEnd, line)
 	r.stopOnError(r.file.Close())
