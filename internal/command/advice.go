@@ -51,3 +51,12 @@ func withSuggestedCommand(err error, cmd *cobra.Command, name string) error {
 	}
 	return fmt.Errorf("%w, as in: %s %s", err, cmd.CommandPath(), line)
 }
+
+// noteRestOfLimit says how to resume a run that has used a part of its --limit. The errors advise running the command
+// again, and the same limit would then move more messages than the user asked for (O8).
+func (a *app) noteRestOfLimit(o ops.MoveOptions, used int, isUnfinished bool) {
+	if isUnfinished && !o.DryRun && !a.json() && 0 < used && used < o.Limit {
+		a.logf("this run has used %d of --limit %d: if you run the command again, pass --limit %d",
+			used, o.Limit, o.Limit-used)
+	}
+}

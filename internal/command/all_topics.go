@@ -12,6 +12,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/transfer"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/ops/actionlog"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
@@ -158,6 +159,7 @@ func (a *app) replayAllTopics(cmd *cobra.Command, kind failedQueueKind, args []s
 
 	request := requestOf(cmd)
 	request.Batch = rand.Text()
+	request.Preview = actionlog.PreviewOf(selection.SetReport, len(preview.Unchecked) > 0)
 	report, err := selection.Replay(ctx, ops.SetReplayOptions{
 		Move: f.o, Progress: bars.next,
 		Logged: func(topic ops.Topic, m topology.Manifest, queue string) ops.Topic {
@@ -181,6 +183,7 @@ func (a *app) replayAllTopics(cmd *cobra.Command, kind failedQueueKind, args []s
 		a.printSetReplay(v)
 	}
 
+	a.noteRestOfLimit(f.o, report.Moved+report.Unconfirmed, cmp.Or(err, v.TopicsError()) != nil)
 	if errors.Is(err, ErrInterrupted) {
 		return fmt.Errorf("%w; run the command again to resume", err)
 	}

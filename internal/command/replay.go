@@ -207,7 +207,9 @@ func (a *app) move(cmd *cobra.Command, kind failedQueueKind, f *moveFlags, manif
 	}
 	view := ops.NewMoveView(m, q.Name, f.o, result, f.filters.EvalErrors(), err)
 	view.Patch = patchPreview
-	return cmp.Or(a.printMove(view, result, pastVerb, f.o.AcceptLoss, err), findingsIf(f.isPreviewIncomplete))
+	err = a.printMove(view, result, pastVerb, f.o.AcceptLoss, err)
+	a.noteRestOfLimit(f.o, result.Moved+result.Doubtful, err != nil)
+	return cmp.Or(err, findingsIf(f.isPreviewIncomplete))
 }
 
 // printMove prints the result of a move, and returns the command's error. pastVerb is a word such as "replayed".
