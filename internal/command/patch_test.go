@@ -1,10 +1,15 @@
 package command_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
 func TestPatchDryRunShowsTheDifference(t *testing.T) {
@@ -22,19 +27,37 @@ func TestPatchDryRunShowsTheDifference(t *testing.T) {
 	b.waitDepth("orders-dlq", 3)
 }
 
-func TestALimitedReplayWarnsAboutTheOrder(t *testing.T) {
-	b := setup(t)
-	b.provision(b.spec())
-	ids := numbered("m", 10)
-	b.publish("orders-dlq", ids...)
-	b.run("dlq", "summary", "orders.json").exits(0)
-	b.run("dlq", "replay", "orders.json", "--limit", "1", "--where", "id == '"+ids[2]+"'").exits(0).
-		says("The order may have changed")
-	if got := b.drained("orders"); !slices.Equal(got, ids[2:3]) {
-		t.Errorf("replayed %q, want only %q", got, ids[2])
-	}
-	left := b.drained("orders-dlq")
-	if !slices.Equal(slices.Sorted(slices.Values(left)), slices.Delete(ids, 2, 3)) {
-		t.Errorf("%q are left, want each other message once", left)
+func TestALimitedReplayWarnsAboutTheOrderIfItMatters(t *testing.T) {
+	const note = "The order may have changed"
+	for _, isSequenced := range []bool{false, true} {
+		t.Run(fmt.Sprint("sequenced=", isSequenced), func(t *testing.T) {
+			b := setup(t)
+			b.provision(b.spec(func(s *rmqtopology.Spec) {
+				if isSequenced {
+					s.Sequenced = true
+					s.HoldDelays = nil
+					s.Retry = topology.RetryPolicy{Strategy: topology.InPlace, MaxRetries: 3, Delays: []time.Duration{time.Second}}
+				}
+			}))
+			ids := numbered("m", 10)
+			b.publish("orders-dlq", ids...)
+			b.run("dlq", "summary", "orders.json").exits(0)
+
+			r := b.run("dlq", "replay", "orders.json", "--limit", "1", "--where", "id == '"+ids[2]+"'").exits(0)
+			if isSequenced {
+				r.says(note)
+			} else {
+				r.lacks(note)
+			}
+			b.run("dlq", "replay", "orders.json", "--limit", "1", "--dry-run").exits(0).says(note)
+
+			if got := b.drained("orders"); !slices.Equal(got, ids[2:3]) {
+				t.Errorf("replayed %q, want only %q", got, ids[2])
+			}
+			left := b.drained("orders-dlq")
+			if !slices.Equal(slices.Sorted(slices.Values(left)), slices.Delete(ids, 2, 3)) {
+				t.Errorf("%q are left, want each other message once", left)
+			}
+		})
 	}
 }

@@ -71,7 +71,8 @@ func (r *run) run(ctx context.Context) error {
 		r.Missed = hiddenCount
 		r.Advice = "an open transaction hides the newest records; try again when it has ended"
 	}
-	if !r.DryRun && r.Moved > 0 {
+	// Only the user of a purge expects that the content is gone.
+	if !r.DryRun && r.Moved > 0 && r.route == nil {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("Kafka cannot delete single records. Group %q marks these as done, "+
 			"so they no longer wait. Other clients can read them in Kafka topic %q until its retention deletes them.",
 			r.source.Group, r.source.Topic))

@@ -154,15 +154,20 @@ func (c *targetChecker) checkReaders(ctx context.Context) error {
 	case c.IsOwnFailureQueue:
 		return nil
 	}
-	groups, groupsNote := c.otherGroups(ctx), "This user can see no other group that does."
+	groups := c.otherGroups(ctx)
 	if len(groups) > 0 {
-		groupsNote = "The others that this user can see are " + topology.QuotedList(groups) + "."
-	} else if c.Work == nil && c.retention > 0 {
+		c.warn("every group that reads Kafka topic %q receives these messages. The others that this user can see are %s.",
+			c.Topic, topology.QuotedList(groups))
+		return nil
+	}
+
+	if c.Work == nil && c.retention > 0 {
 		c.risk("Kafka topic %q deletes records after %s, and this user can see no group that reads it: set its %s to -1",
 			c.Topic, topology.ShowDuration(c.retention), kafkatopology.RetentionMs)
 	}
-	if c.Replay || len(groups) > 0 {
-		c.warn("every group that reads Kafka topic %q receives these messages. %s", c.Topic, groupsNote)
+	// This note has no name, so that a replay of all topics has it once.
+	if c.Replay {
+		c.warn("every group that reads the target receives these messages. This user can see no other group that does.")
 	}
 	return nil
 }

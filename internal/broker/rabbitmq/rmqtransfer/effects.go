@@ -3,7 +3,9 @@ package rmqtransfer
 import (
 	"errors"
 	"fmt"
+	"slices"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -147,6 +149,8 @@ func (g *guard) reportRequeues(m *mover) {
 	}
 	switch {
 	case r.Scanned() >= r.Found, g.isHold:
+	// The order matters to a sequenced topic, and after a dry run, which the user expects the next run to repeat.
+	case !m.opts.DryRun && !g.mayHoldSequence():
 	case !rmqtopology.AtLeast(g.version, "4") && !hasLimit:
 		m.warn("RabbitMQ %s requeues to the back of a quorum queue that has no delivery limit: these messages are now "+
 			"last.", g.version)
@@ -154,6 +158,17 @@ func (g *guard) reportRequeues(m *mover) {
 		m.warn("The order may have changed, because only part of the quorum queue was scanned: " +
 			"RabbitMQ puts these messages behind any that were requeued earlier.")
 	}
+}
+
+// mayHoldSequence reports whether the source is known to take the messages of a sequenced topic.
+func (g *guard) mayHoldSequence() bool {
+	isSequenced := func(m topology.Manifest) bool { return m.Sequence != nil }
+	sharesSource := func(m topology.Manifest) bool {
+		return isSequenced(m) && slices.Contains(m.QueueNames(), g.source.Name)
+	}
+
+	discovery := g.manifest.Discovery
+	return isSequenced(g.manifest) || discovery != nil && slices.ContainsFunc(discovery.Topics, sharesSource)
 }
 
 func (m *mover) warn(format string, args ...any) {
