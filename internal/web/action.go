@@ -17,6 +17,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops/mergepatch"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/idtrail"
 )
 
 // confirmation is the optional body of a confirmation. It cannot change the preview's selection or target.
@@ -94,8 +95,9 @@ func (s *Server) startJob(r *http.Request) (jobView, *apiError) {
 		run, view.Preview = s.preview(t, req, filter), true
 	}
 
-	// The command takes no filter along, so it would widen a filtered selection.
-	if filter == nil && slices.Contains([]action{actionSummary, actionMessages, actionReplay}, req.Action) {
+	// The command takes no filter along, so it would widen a filtered selection. That includes the groups and messages
+	// that the user ticks after a scan.
+	if filter == nil && req.Action == actionReplay {
 		run = withFurtherCommand(run, s.furtherCommand(t, req))
 	}
 	return s.start(s.tab(r), t, view, run)
@@ -107,6 +109,7 @@ func (s *Server) preview(t target, req jobRequest, filter ops.Filter) jobFunc {
 	return func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (r result, err error) {
 		selectedKeys := ops.KeyCounts{}
 		selected := 0
+		var ids []string
 		isFull := func() bool { return req.Limit > 0 && selected == req.Limit }
 
 		// The filter applies the limit too, because a scan may pass it more messages than it moves.
@@ -115,6 +118,9 @@ func (s *Server) preview(t target, req jobRequest, filter ops.Filter) jobFunc {
 				return false
 			}
 			selected++
+			if req.Limit > 0 && len(ids) < maxSelectedIDs {
+				ids = append(ids, knownID(msg))
+			}
 			return selectedKeys.Add(msg)
 		}, progress)
 		o.Limit = req.Limit
@@ -134,12 +140,19 @@ func (s *Server) preview(t target, req jobRequest, filter ops.Filter) jobFunc {
 		}
 
 		r.More = isFull()
+		r.SelectedIDs = ids
 		if err == nil && r.Count > 0 {
 			r.selection = &selection{keys: selectedKeys, gone: keysByQueue{}}
 		}
 		return r, err
 	}
 }
+
+// maxSelectedIDs is how many messages a preview with a limit names.
+const maxSelectedIDs = 20
+
+// knownID is the id that a message was published with, even if the broker has given its copy another.
+func knownID(msg *ops.Message) string { return idtrail.All(msg.ID, msg.Headers)[0] }
 
 var errPreview = errors.New("only a preview")
 
@@ -199,7 +212,8 @@ func (s *Server) startAction(j *job, a action, c confirmation) (jobView, *apiErr
 	// total becomes the action's limit. It includes the messages that failed in the dry run, because failed messages
 	// use up the limit too.
 	total := selected.keys.Size()
-	next := jobView{Action: a, To: j.view.To, Total: total, isConfirmed: true, request: j.view.request}
+	next := jobView{Action: a, To: j.view.To, Total: total, isConfirmed: true, request: j.view.request, rate: c.Rate}
+	previewed := j.view.asLoggedPreview()
 
 	run := func(ctx context.Context, topic ops.Topic, progress func(transfer.Report)) (r result, err error) {
 		o := s.peekOptions(maps.Clone(selected.keys).Take, progress)
@@ -215,6 +229,7 @@ func (s *Server) startAction(j *job, a action, c confirmation) (jobView, *apiErr
 		tracker := selected.track()
 		logged := s.actionLogRequest(user, t, next.request)
 		logged.Confirmed = total
+		logged.Preview = previewed
 		topic = s.cfg.Actions.Topic(trackedTopic{topic, tracker, t.queueID}, logged)
 		if a.moves() {
 			options := next.request.moveOptions()
@@ -227,6 +242,7 @@ func (s *Server) startAction(j *job, a action, c confirmation) (jobView, *apiErr
 			})
 			r = purgeResult(report)
 		}
+		r.Missed = max(r.Missed, previewed.Missed)
 		r.removed = tracker.removed
 		return r, err
 	}

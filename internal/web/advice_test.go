@@ -29,6 +29,9 @@ func TestTheFurtherCommandWidensNoSelection(t *testing.T) {
 			{0, jobRequest{Action: actionReplay, Filters: ops.Filters{IDs: []string{"a"}}}, ""},
 			{0, jobRequest{Action: actionReplay, Patch: `{"a":1}`}, ""},
 			{0, jobRequest{Action: actionPurge}, ""},
+			// The user can tick a group or a message below the result of a scan.
+			{0, jobRequest{Action: actionSummary}, ""},
+			{0, jobRequest{Action: actionMessages}, ""},
 			{1, jobRequest{Action: actionReplay}, ""},
 		} {
 			if got := p.job(p.request(c.topic, c.request)).FurtherCommand; got != c.want {

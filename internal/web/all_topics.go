@@ -77,12 +77,16 @@ func previewSet(ctx context.Context, t target, req jobRequest, f ops.Filter, p o
 // replaySet replays the selection of a preview, once. The caller holds s.jobs.mu.
 func (s *Server) replaySet(preview *job, rate float64) (jobView, *apiError) {
 	t, user, selected := preview.target, preview.owner.user, preview.view.selection
-	next := jobView{Action: actionReplay, Total: selected.set.Selected, isConfirmed: true, request: preview.view.request}
+	next := jobView{
+		Action: actionReplay, Total: selected.set.Selected, isConfirmed: true, request: preview.view.request, rate: rate,
+	}
 
 	batch := rand.Text()
+	previewed := actionlog.PreviewOf(selected.set.SetReport, preview.view.IsIncomplete)
 	logRequest := func(m topology.Manifest, queue string) actionlog.Request {
 		req := s.actionLogRequest(user, target{queueID: queueID{name: queue}, manifest: m}, next.request)
 		req.Batch = batch
+		req.Preview = previewed
 		req.Options["all-topics"] = []string{"true"}
 		delete(req.Options, "accept-loss") // it does not apply across topics
 		return req
@@ -174,6 +178,8 @@ func cumulative(progress func(transfer.Report)) ops.SetProgress {
 			sum.Found = before.Found + r.Found
 			sum.Moved = before.Moved + r.Moved
 			sum.Skipped = before.Skipped + r.Skipped
+			sum.Failed = before.Failed + r.Failed
+			sum.Doubtful = before.Doubtful + r.Doubtful
 			sum.BlockedBy = r.BlockedBy
 			progress(sum)
 		}

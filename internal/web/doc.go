@@ -10,6 +10,7 @@
 //	overview.go  the list of topics
 //	topic.go     one topic, with its drift and audit findings
 //	job.go       background work on a queue: progress, cancel, and one job per queue
+//	stall.go     whether a running job stands still
 //	retention.go which tab owns a job's result, and how long and within what memory it is kept
 //	scan.go      the jobs that only read: groups and messages
 //	readers.go   the doubt that another reader of the queue casts on a scan

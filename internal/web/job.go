@@ -98,10 +98,13 @@ type jobView struct {
 	Total int `json:"total"`
 	// BlockedBy is the reason of the alarm that the job waits for.
 	BlockedBy string `json:"blocked_by,omitempty"`
+	// StalledSeconds is how long a running job has got no further, if that is unusually long.
+	StalledSeconds int `json:"stalled_seconds,omitempty"`
 	result
 
 	isConfirmed bool       // a replay, export or purge, and not its preview
 	request     jobRequest // the request of its preview
+	rate        float64    // of a confirmed replay
 }
 
 // result holds the counts and findings of a job, even if the job was cancelled or failed.
@@ -127,9 +130,13 @@ type result struct {
 	// Undecided is as in [ops.Unknown], and IsIncomplete says that anything was unknown. Notes say what.
 	Undecided    int  `json:"undecided,omitempty"`
 	IsIncomplete bool `json:"incomplete,omitempty"`
+	// Blocked is as in [ops.Unknown].
+	Blocked int `json:"blocked,omitempty"`
 	// More says that further messages match. A request with After set to this job's id lists them. In a preview,
 	// it says that the limit was reached, so that further messages may match.
 	More bool `json:"more,omitempty"`
+	// SelectedIDs names the first messages of a preview with a limit. Another preview may select others.
+	SelectedIDs []string `json:"selected_ids,omitempty"`
 	// FurtherCommand is a command line that replays the messages that a preview could not reach, and its own.
 	FurtherCommand string `json:"further_command,omitempty"`
 	// Missed is how many messages the job should have read and did not. Lost is how many it made the broker drop.
@@ -145,6 +152,7 @@ type result struct {
 // with adds what the job could not see.
 func (r result) with(u ops.Unknown) result {
 	r.Unanswered, r.Undecided, r.IsIncomplete = len(u.Unanswered), u.Undecided, u.IsIncomplete()
+	r.Blocked = u.Blocked
 	return r
 }
 
@@ -154,9 +162,10 @@ type jobFunc func(ctx context.Context, topic ops.Topic, progress func(transfer.R
 // job is guarded by jobs.mu.
 type job struct {
 	target
-	owner  tab
-	cancel context.CancelCauseFunc
-	view   jobView
+	owner   tab
+	cancel  context.CancelCauseFunc
+	view    jobView
+	advance advance
 
 	// These are set after the job has ended: see retention.go.
 	measuredBytes int
@@ -191,7 +200,7 @@ func (s *Server) start(owner tab, t target, view jobView, run jobFunc) (jobView,
 	if broker, err := brokers.All.Find(t.manifest.Broker); err == nil {
 		view.MarksDone = broker.MarksDone
 	}
-	j := &job{target: t, owner: owner, cancel: cancel, view: view}
+	j := &job{target: t, owner: owner, cancel: cancel, view: view, advance: advance{since: time.Now()}}
 	js.all = append(js.all, j)
 	js.running.Go(func() {
 		defer cancel(nil)
@@ -205,6 +214,7 @@ func (s *Server) start(owner tab, t target, view jobView, run jobFunc) (jobView,
 			r, err = run(ctx, topic, func(report transfer.Report) {
 				js.mu.Lock()
 				defer js.mu.Unlock()
+				j.advance.note(report)
 				j.view.BlockedBy = report.BlockedBy
 				if view.isConfirmed {
 					j.view.Done = report.Moved
@@ -212,6 +222,9 @@ func (s *Server) start(owner tab, t target, view jobView, run jobFunc) (jobView,
 					j.view.Done, j.view.Total = report.Scanned(), report.Found
 				}
 			})
+		}
+		if mayAskInstances := t.role == ops.RoleWaiting || t.isSearch; !mayAskInstances {
+			err = ops.ExplainTimeout(err)
 		}
 		s.finish(ctx, j, r, err)
 	})
@@ -325,7 +338,7 @@ func (s *Server) showJob(r *http.Request) (jobView, *apiError) {
 		if j.released != "" && !j.view.isConfirmed {
 			return jobView{}, j.refusal(http.StatusGone, string(j.released))
 		}
-		return j.view, nil
+		return j.currentView(), nil
 	})
 }
 
@@ -346,7 +359,7 @@ func (js *jobs) latest(queue queueID) (jobView, bool) {
 			continue
 		}
 		if v := j.view; j.queueID == queue && (v.State == stateRunning || v.isConfirmed && v.Action.writes()) {
-			return v, true
+			return j.currentView(), true
 		}
 	}
 	return jobView{}, false

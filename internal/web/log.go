@@ -23,13 +23,27 @@ func (s *Server) actionLogRequest(user string, t target, request jobRequest) act
 	return req.WithQueue(t.manifest, t.name).WithFilters(&request.Filters)
 }
 
+// asLoggedPreview describes the job whose selection the user has confirmed.
+func (v jobView) asLoggedPreview() *actionlog.Preview {
+	p := &actionlog.Preview{Selected: v.selection.keys.Size(), Queues: 1}
+
+	// The scan's gaps do not matter if it has found all that the user asked for.
+	picked := len(v.request.Keys)
+	hasAllPicked := picked > 0 && len(v.selection.keys) == picked
+	if !v.More && !hasAllPicked {
+		p.Missed = v.Missed
+		p.IsIncomplete = v.IsIncomplete
+	}
+	return p
+}
+
 // logLine describes a confirmed action that has ended, for the terminal. title names its queue.
 func (v jobView) logLine(title string) string {
 	ending := string(v.State)
 	switch {
 	case v.CancelledBy != "":
 		ending += fmt.Sprintf(" by %q", v.CancelledBy)
-	case v.State == stateDone && v.Count < v.Total:
+	case v.State == stateDone && (v.Count < v.Total || v.Missed > 0):
 		ending = "partial"
 	}
 

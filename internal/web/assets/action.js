@@ -3,7 +3,7 @@
 import { cancelJob, post, request, runJob } from './api.js';
 import { h, redraw } from './dom.js';
 import { withoutUnset } from './filter.js';
-import { clock, count, gaps, loading, name, notes, notice, number, sentence } from './parts.js';
+import { clock, count, duration, gaps, loading, name, notes, notice, number, sentence } from './parts.js';
 
 export const verbs = {
   replay: { doing: 'Replaying', done: 'Replayed' },
@@ -19,6 +19,9 @@ let current = null; // the open dialog
 
 // track notes the jobs that this tab follows itself. The queue's view shows any other running job.
 export const track = (own, job) => (job.state === 'unknown' ? own.delete(job.id) : own.add(job.id));
+
+// A button of the dialog disappears when it is pressed. The focus must not pass to Cancel, or a second Enter would cancel.
+const focusTitle = () => document.querySelector('#dialog-title')?.focus();
 
 const report = (d) => (job) => {
   // A refused confirmation is no job, so the dialog returns to its preview.
@@ -48,6 +51,7 @@ const previewable = (d) => ({ to: d.to.trim(), patch: d.patch.trim(), limit: lim
 async function runPreview(d) {
   // The purge of an export starts again with the export, because only a backup allows it.
   Object.assign(d, { action: d.request.action, exported: null, file: null, unsaved: null, confirmed: false });
+  focusTitle();
   Object.assign(d, { previewed: JSON.stringify(previewable(d)), preview: null, refusal: null });
   d.preview = await runJob('jobs', withoutUnset({ ...d.request, ...previewable(d) }), report(d));
   redraw();
@@ -57,6 +61,7 @@ async function runPreview(d) {
 export const rateOf = ({ rate }) => (rate.trim() === '' ? 0 : /^\s*\d*\.?\d+\s*$/.test(rate) && Number(rate) || NaN);
 
 async function confirm(d) {
+  focusTitle();
   Object.assign(d, { confirmed: true, refusal: null });
   const path = d.exported ? `jobs/${d.exported.id}/purge` : `jobs/${d.preview.id}/confirm`;
   const job = await runJob(path, { rate: rateOf(d), format: d.format }, report(d));
@@ -90,6 +95,7 @@ async function save(d) {
 }
 
 function askToPurge(d) {
+  focusTitle();
   Object.assign(d, { action: 'purge', exported: d.job, job: d.preview, confirmed: false });
   redraw();
 }
@@ -110,12 +116,15 @@ addEventListener('hashchange', () => {
 
 export function progress(job) {
   const doing = (!job.preview && verbs[job.action]?.doing) || (job.id ? 'Scanning' : 'Starting');
+  // The button can appear under the pointer between the two clicks of a double click.
+  const cancel = (event) => job.id && event.detail <= 1 && cancelJob(job);
   return h('div.actions.running',
     h('span', { role: 'status' }, doing, job.total ? ` ${number(job.done)} of ${number(job.total)}` : '…', job.misses && ' (reconnecting)',
       job.user && [' (started by ', name(job.user), ')'],
-      job.blocked_by && ` (waiting for the end of an alarm: ${job.blocked_by})`),
+      job.blocked_by && ` (waiting for the end of an alarm: ${job.blocked_by})`,
+      job.stalled_seconds && ` (nothing has moved for ${duration(job.stalled_seconds)}: the broker does not answer, or delivers no message)`),
     h('progress.grow', job.total ? { value: job.done, max: job.total } : {}),
-    h('button', { 'data-key': 'cancel', onclick: () => job.id && cancelJob(job) }, 'Cancel'));
+    h('button', { 'data-key': 'cancel', onclick: cancel }, 'Cancel'));
 }
 
 // actors names the users of a job, if a proxy has named them.
@@ -141,8 +150,25 @@ export function outcome(job) {
     error, notes(job.notes));
 }
 
-export const furtherCommand = ({ further_command: command }) => command
-  && h('p', 'A scan reaches only the head of each FIFO group. To replay the rest too, run: ', h('code', command));
+export const furtherCommand = ({ further_command: command }, rate) => command
+  && h('p', 'A scan reaches only the head of each FIFO group. To replay the rest too, whatever their errors, run: ',
+    h('code', command, rate > 0 && ` --rate ${rate}`));
+
+// nothingFound says why a preview has selected no message.
+export function nothingFound({ action, blocked, missed, incomplete }) {
+  if (blocked > 0) {
+    return `The preview reached no messages to ${action}: ${count(blocked)} ${blocked === 1 ? 'is' : 'are'} blocked by others that are not selected`;
+  }
+  return `${missed > 0 || incomplete ? 'The preview found' : 'There are'} no messages to ${action}`;
+}
+
+// limited names the messages of a preview that has reached its limit. A scan can change the order of a queue, so they
+// need not be the oldest.
+function limited({ count: n, failed, selected_ids: ids = [] }) {
+  const unnamed = n + failed - ids.length;
+  return h('li', `Only ${count(n + failed)}, and any others stay in the queue: `,
+    ids.map((id, i) => [i > 0 && ', ', name(id || '(no ID)')]), unnamed > 0 && ` and ${number(unnamed)} more`);
+}
 
 function question(d) {
   const { action } = d;
@@ -154,7 +180,7 @@ function question(d) {
   const isUnfiltered = d.labels.length === 0 && d.only.length === 0;
   const isShort = scanned < found && !d.job.more;
   return [
-    (n > 0 || !failed) && h('p.lead', n === 0 ? `${d.job.incomplete ? 'The preview found' : 'There are'} no messages to ${action}.` : {
+    (n > 0 || !failed) && h('p.lead', n === 0 ? nothingFound(d.job) + '.' : {
       replay: [messages, ' will go ', destination, ' with a new retry count.'],
       export: [messages, ` will be saved as ${d.format === 'csv' ? 'CSV' : 'JSON Lines'}, and stay in the queue.`],
       retry: [messages, ' will run now. Another failure uses up a retry, as usual.'],
@@ -167,9 +193,9 @@ function question(d) {
       isUnfiltered && !isShort && !d.job.more && h('li', whole ? 'All messages in this queue, from any topic' : `All ${isForRetries(action) ? 'waiting retries' : 'messages'} of this topic`),
       d.only.map((text) => h('li', text)),
       d.labels.slice(0, 5).map((text) => h('li', h('bdi', text))), more > 0 && h('li', `and ${number(more)} more`),
-      d.job.more && h('li', `Only the first ${number(n + failed)}: any others stay in the queue`),
+      d.job.more && limited(d.job),
       isShort && h('li', `Only what the preview could reach, which leaves out ${number(found - scanned)} of ${count(found)}`)),
-    furtherCommand(d.job),
+    !needsPreview(d) && !Number.isNaN(rateOf(d)) && furtherCommand(d.job, rateOf(d)), // it must fit the fields
     d.refusal && notice('warn', 'The action did not start', h('p', sentence(d.refusal.error))),
     failed > 0 && notice('warn', `${count(failed)} cannot be ${verbs[action].done.toLowerCase()}`),
     d.job.patch && patchPreview(d.job.patch),
@@ -250,7 +276,7 @@ export function dialog() {
     if (running) event.preventDefault();
   };
   return h('dialog', { 'aria-labelledby': 'dialog-title', oncancel, onclose: running ? redraw : close },
-    h('h2', { id: 'dialog-title' }, sentence(action), isForRetries(action) ? ' now: ' : ' from ', name(d.queue)),
+    h('h2', { id: 'dialog-title', tabindex: -1, autofocus: true }, sentence(action), isForRetries(action) ? ' now: ' : ' from ', name(d.queue)),
     h('small.muted.block', job.whole ? 'Whole queue' : ['Topic ', name(d.topic.topic)], ' ', d.topic.location),
     saving ? loading('Saving…') : running ? progress(job) : [result(), editable && replayFields(d), asking && action === 'export' && formatField(d), h('div.actions', { 'data-key': 'end ' + action },
       d.unsaved && !outdated && h('button', { onclick: () => save(d) }, 'Save again'),

@@ -1,6 +1,6 @@
 // The failed messages of all topics: their causes, and a replay of some causes or a range of times.
 
-import { actors, limitOf, outcome, progress, rateOf, track } from './action.js';
+import { actors, limitOf, nothingFound, outcome, progress, rateOf, track } from './action.js';
 import { linkToMatches } from './address.js';
 import { runJob } from './api.js';
 import { h, redraw } from './dom.js';
@@ -17,6 +17,7 @@ const blank = (role) => ({
   typed: { search: '', newer_than: '', older_than: '' },
   pace: { typed: { limit: '', rate: '' } },
   checked: new Map(), // groups by id; only the user unticks one, because no tick means all causes
+  isSplit: false, // by whole errors, and not only by their innermost parts
   groupsView: { start: 0 },
   topicsView: { start: 0 },
 });
@@ -38,7 +39,7 @@ async function scan(s) {
   const fields = scanFields(s);
   Object.assign(s, { summary: null, preview: null });
 
-  const job = await start(s, 'summary', filter);
+  const job = await start(s, 'summary', { ...filter, by: s.isSplit ? ['cause', 'error'] : [] });
   if (job.state === 'done') s.summary = { ...job, fields, filter: resolved(filter, job) };
   redraw();
 }
@@ -118,7 +119,7 @@ function summary(s, writable, running) {
   return [
     describe(s.summary.filter).map((text) => h('p.muted', text)),
     gaps(shown),
-    hasMatches ? groupTable(s) : empty('The scan found no matching messages'),
+    hasMatches ? groupTable(s, running) : empty('The scan found no matching messages'),
     isEdited && notice('warn', 'The filter has changed: scan again'),
     hasMatches && !writable && h('p.muted', 'To replay, restart redeliver ui with --allow-writes.'),
     hasMatches && writable && !isEdited && replayFields(s, running, previewed),
@@ -128,7 +129,7 @@ function summary(s, writable, running) {
   ];
 }
 
-function groupTable(s) {
+function groupTable(s, running) {
   const columns = [
     [''], ['>Count', (g) => g.count], ['Error', (g) => label('', g)], ['Cause', (g) => g.cause],
     ['>First', (g) => timeOf(g.first)], ['>Last', (g) => timeOf(g.last)],
@@ -142,17 +143,36 @@ function groupTable(s) {
       type: 'checkbox', 'data-row': true, checked: s.checked.has(g.id), onchange: toggle(g), 'aria-label': 'Select ' + label('', g),
     })),
     h('td.num', h('strong', number(g.count))),
-    h('td.wide', h('bdi', { title: g.example }, label('', g)), topicsOf(g)),
+    h('td.wide', h('bdi', { title: g.example }, label('', g)), errorsOf(g), topicsOf(g)),
     h('td', h('bdi', g.cause || '–')),
     h('td.num', ago(g.first)),
     h('td.num', ago(g.last)));
 
   const gone = [...s.checked.values()]
     .filter((g) => !s.summary.groups.some(({ id }) => id === g.id))
-    .map((g) => ({ ...g, count: 0, topics: null, first: null, last: null }));
+    .map((g) => ({ ...g, count: 0, topics: null, errors: null, first: null, last: null }));
 
   return panel('Causes', `${number(s.summary.count)} of ${count(s.summary.found)}`,
+    splitter(s, running),
     listing('groups', s.groupsView, columns, [...s.summary.groups, ...gone], row));
+}
+
+const errorsOf = ({ errors, more_errors: hasMore }) => errors && h('small.block',
+  h('strong', hasMore ? `More than ${errors.length} different errors:` : `${errors.length} different errors:`),
+  errors.map((text) => h('bdi.block', text)));
+
+// splitter changes the grouping. A tick belongs to one grouping, and dropping it would select all causes.
+function splitter(s, running) {
+  if (!s.isSplit && !s.summary.groups.some((g) => g.errors)) return null;
+
+  const hasTicks = s.checked.size > 0;
+  const onclick = () => {
+    s.isSplit = !s.isSplit;
+    scan(s);
+  };
+  return h('p.actions.pager',
+    h('button', { id: 'split', disabled: running || hasTicks, onclick }, s.isSplit ? 'Join by innermost error' : 'Split by whole error'),
+    h('span.muted', hasTicks ? 'To change the rows, first clear their ticks.' : 'This scans the queues again.'));
 }
 
 function topicsOf({ topics }) {
@@ -199,7 +219,7 @@ function replayFields(s, running, previewed) {
 
 function question(s) {
   const n = s.preview.count;
-  if (n === 0) return notice('warn', 'The preview found no messages to replay');
+  if (n === 0) return notice('warn', s.preview.blocked > 0 ? nothingFound(s.preview) : 'The preview found no messages to replay');
 
   const { refusal } = s.preview;
   const topics = s.preview.topics.filter((t) => t.selected > 0).length;

@@ -5,7 +5,7 @@ import { ago, count, empty, name, notice, number, sentence } from './parts.js';
 import { listing } from './table.js';
 
 const view = { start: 0 };
-const columns = [['When'], ['Who', (a) => a.user], ['Action', (a) => a.action], ['Queue', (a) => a.queue], ['Result'], ['Messages']];
+const columns = [['When'], ['Who', (a) => a.user], ['Action', (a) => a.action], ['Topic and queue', (a) => a.topic || a.queue], ['Result'], ['Messages']];
 
 export function log({ actions, skipped, problem }) {
   return [
@@ -20,14 +20,29 @@ export function log({ actions, skipped, problem }) {
 
 const small = (...content) => h('small.muted.block', content);
 
-// A group is shown by its error, if the log has that.
-function option({ groups }, flag, values) {
-  if (flag !== 'group' || !groups) return small(flag, ': ', values.length > 3 ? count(values.length, 'value') : values.join(', '));
-  return [
-    values.slice(0, 3).map((id) => h('small.block', groups[id] && [h('bdi', groups[id]), ' '], h('span.muted', 'group ', id))),
-    values.length > 3 && small(`and ${count(values.length - 3, 'more group')}`),
-  ];
+// firstOf draws the first items of a list, and counts the others.
+const firstOf = (items, draw, total = items.length) => [
+  items.slice(0, 3).map(draw), total > 3 && items.length > 0 && small(`and ${number(total - Math.min(3, items.length))} more`),
+];
+
+const errorLine = (text, title) => h('small.block', h('bdi', { title }, text));
+
+// Keys and the ids of groups mean nothing to a reader, so the messages' ids and errors take their place.
+function option(a, flag, values) {
+  switch (flag) {
+    case 'key':
+      return a.recorded > 0
+        ? firstOf(a.messages, (m) => small('message ', name(m.id || '(no id)')), a.recorded)
+        : small(count(values.length, 'selected message'));
+    case 'group':
+      return hasGroupErrors(a) ? firstOf(values, (id) => errorLine(a.groups[id], 'Group ' + id))
+        : small(h('span', { title: values.join(', ') }, count(values.length, 'selected group')));
+    default:
+      return small(flag, ': ', values.length > 3 ? count(values.length, 'value') : values.join(', '));
+  }
 }
+
+const hasGroupErrors = ({ options, groups }) => options?.group?.every((id) => groups?.[id]);
 
 // counts leaves out each zero, except the done messages of a run that did fewer than were confirmed.
 function counts({ counts: all = {}, confirmed }) {
@@ -42,7 +57,22 @@ const instances = ({ instances: done = [], missed_instances: missed = [] }) => [
   done.length > 0 && count(done.length, 'instance'), missed.length > 0 && `${number(missed.length)} missed`,
 ].filter(Boolean).join(', ');
 
-const queues = (names) => h('details', h('summary', count(names.length, 'queue')), names.map((text) => small(name(text))));
+// place names the topics and queues. A batch has no lines for the queues that it did not reach.
+function place({ topic, topics = [], queue, queues = [], scope, preview }) {
+  const total = Math.max(queues.length, preview?.queues ?? 0);
+  if (total <= 1 && topics.length <= 1) return [name(topic || queue), topic && topic !== queue && small(name(queue)), small(scope)];
+
+  return [
+    firstOf(topics, (text) => h('div', name(text))),
+    h('details', h('summary', count(total, 'queue')), queues.map((text) => small(name(text))),
+      total > queues.length && small(`${number(total - queues.length)} not reached`)),
+  ];
+}
+
+// leftOut reports what the preview of an action could not select. Its missed messages are in the counts.
+const leftOut = ({ left, incomplete } = {}) => [
+  left > 0 && small(`${count(left)} could not be replayed`), incomplete && small('the scan was incomplete'),
+];
 
 function row(a) {
   const target = a.target ?? a.exchange ?? a.routing_key;
@@ -50,11 +80,13 @@ function row(a) {
   return h('tr', { 'data-key': a.batch ?? a.run },
     h('td', ago(a.time)),
     h('td', a.user ? name(a.user) : 'Unknown', small(a.via)),
-    h('td', sentence(a.action), target && [' to ', name(target)], a.patch && small('patch ', a.patch),
-      Object.entries(a.options ?? {}).map(([flag, values]) => option(a, flag, values ?? []))),
-    h('td', a.queues?.length > 1 ? queues(a.queues) : [name(a.queue), small(a.scope)]),
+    h('td', sentence(a.action), target && [' to ', name(target)], a.patch && small(h('span', { title: 'Digest ' + a.patch }, 'with a patch')),
+      Object.entries(a.options ?? {}).map(([flag, values]) => option(a, flag, values ?? [])),
+      !hasGroupErrors(a) && firstOf(a.errors ?? [], (text) => errorLine(text))),
+    h('td', place(a)),
     h('td', h('span.dot', { class: { done: 'good', stopped: 'bad' }[a.result] ?? 'warn' }, sentence(a.result ?? 'running or killed')),
-      small(counts(a), instances(a)), a.cancelled_by ? small('cancelled by ', name(a.cancelled_by)) : small(a.error)),
+      small(counts(a), instances(a)), leftOut(a.preview),
+      a.cancelled_by ? small('cancelled by ', name(a.cancelled_by)) : small(a.error)),
     h('td', messages.length > 0 && h('details', h('summary', count(a.recorded)),
       messages.map((m) => small(name(m.id || '(no id)'), m.result !== 'done' && ` (${m.result})`)),
       a.recorded > messages.length && small('The file has the others, under ', a.batch ? `batch ${a.batch}` : `run ${a.run}`))));

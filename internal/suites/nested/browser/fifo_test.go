@@ -80,7 +80,6 @@ func TestUIFIFOPreviewNamesTheCommandThatGoesFurther(t *testing.T) {
 
 			command := must(chromedp.Run(page.ctx, chromedp.Evaluate[string](
 				"document.querySelector('dialog code').textContent")))(t)
-			page.has("main p code", command) // the scan names it too
 			if out := b.runInShell(command); !strings.Contains(out, "28 replayed") {
 				t.Errorf("%s: %s", command, out)
 			}

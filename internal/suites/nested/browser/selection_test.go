@@ -52,7 +52,7 @@ func TestUIActsOnWhatItShows(t *testing.T) {
 	page.waitFor("document.querySelector('#preview:disabled') !== null && !document.querySelector('#confirm')")
 	page.fill("#limit", "2")
 	page.click("#preview")
-	page.shows("2 messages will go", "Only the first 2")
+	page.shows("2 messages will go", "Only 2 messages, and any others stay in the queue: 105, 106")
 	page.fits("limit")
 	page.click("#confirm")
 	page.click("dialog:has(.notice.good) #close")
