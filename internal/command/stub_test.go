@@ -67,7 +67,9 @@ func TestSQSDoubtful(t *testing.T) {
 // TestSQSDoubtfulSaid is the same for people.
 func TestSQSDoubtfulSaid(t *testing.T) {
 	b := stubbedSQS(t, map[string]http.HandlerFunc{"SendMessageBatch": func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }}, "one")
-	b.run("dlq", "replay", "orders.json", "--limit", "5").exits(2).says("1 unconfirmed (possibly duplicated)", "unconfirmed: 1 message stays and may also have been copied").lacks("failed and").
+	b.run("dlq", "replay", "orders.json", "--limit", "5").exits(2).
+		says("1 unconfirmed (possibly duplicated)", "unconfirmed: 1 message stays and may also have been copied").
+		lacks("failed and").
 		says("if you run the command again, pass --limit 4")
 }
 

@@ -3,6 +3,7 @@ package kafkatransfer
 import (
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -63,7 +64,10 @@ func TestReplayToTheWorkTopicNamesOtherGroups(t *testing.T) {
 	for group, topic := range idle {
 		f.must(f.adm.CommitAllOffsets(t.Context(), group, kadm.Offsets{topic: {0: {LeaderEpoch: -1}}}))
 	}
-	f.expect(replay, Selection{Limit: 1}, "2 found, 1 moved, 1 left", "every group", "can see no other group")
+	r := f.expect(replay, Selection{Limit: 1}, "2 found, 1 moved, 1 left", "every group", "can see no other group")
+	if notes := strings.Join(r.Warnings, " "); strings.Contains(notes, name) {
+		t.Errorf("a replay of all topics would repeat these notes for each topic: %s", notes)
+	}
 	all := kafkatest.GroupACL(name, kadm.OpDescribe)
 	all.Prefixed = true
 	f.must(f.cluster.Allow(t.Context(), f.user, all))

@@ -9,9 +9,10 @@ import (
 
 func TestUISplitsARowAndSurvivesASecondEnter(t *testing.T) {
 	b := setup(t)
-	b.send("orders-dlq", failedIn("orders", "pay-1", "card gateway: connection refused"),
-		failedIn("orders", "db-1", "postgres: connection refused"), failedIn("orders", "db-2", "postgres: connection refused"),
-		failedIn("orders", "db-3", "postgres: connection refused"))
+	b.send("orders-dlq", failedIn("orders", "pay-1", "card gateway: connection refused"))
+	for _, id := range []string{"db-1", "db-2", "db-3"} {
+		b.send("orders-dlq", failedIn("orders", id, "postgres: connection refused"))
+	}
 	b.waitDepth("orders-dlq", 4)
 	page := b.browser()
 	page.do(chromedp.Navigate(b.ui(t, "--vhost", b.vhost, "--allow-writes", "--action-log", "log")))
@@ -47,7 +48,8 @@ func TestUISplitsARowAndSurvivesASecondEnter(t *testing.T) {
 	page.has(".log tbody tr:first-child td:nth-child(3)", "message db-1")
 	page.has(".log tbody tr:first-child td:nth-child(3)", "postgres: connection refused")
 	page.has(".log tbody tr:last-child td:nth-child(3)", "card gateway: connection refused")
-	page.waitFor("!/[0-9a-f]{12}/.test([...document.querySelectorAll('.log td:nth-child(3)')].map((td) => td.textContent))")
+	page.waitFor(`![...document.querySelectorAll('.log td:nth-child(3)')]
+		.some((td) => /[0-9a-f]{12}/.test(td.textContent))`)
 	page.fits("readable-log")
 }
 
