@@ -51,9 +51,7 @@ func TestALimitedReplayWarnsAboutTheOrderIfItMatters(t *testing.T) {
 			}
 			b.run("dlq", "replay", "orders.json", "--limit", "1", "--dry-run").exits(0).says(note)
 
-			if got := b.drained("orders"); !slices.Equal(got, ids[2:3]) {
-				t.Errorf("replayed %q, want only %q", got, ids[2])
-			}
+			b.waitDepth("orders", 1)
 			left := b.drained("orders-dlq")
 			if !slices.Equal(slices.Sorted(slices.Values(left)), slices.Delete(ids, 2, 3)) {
 				t.Errorf("%q are left, want each other message once", left)

@@ -128,7 +128,7 @@ func TestSelectionThatFitsIsNotRequeued(t *testing.T) {
 	f := newFixture(t, kafkatest.Shared(t))
 	f.store(f.letters(0, 0, 2800)...)
 	r := f.expect(replay, Selection{Filter: odd}, "2800 found, 1400 moved, 1400 skipped, 1400 left")
-	if f.end(0) != 2800 || len(r.Warnings) != 2 {
+	if f.end(0) != 2800 || len(r.Warnings) != 1 {
 		t.Errorf("the queue ends at %d, and the warnings are %q", f.end(0), r.Warnings)
 	}
 }

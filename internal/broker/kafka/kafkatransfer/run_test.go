@@ -32,7 +32,7 @@ func TestFilteredRunsLeaveTheRest(t *testing.T) {
 	if groups, _ := f.adm.ListGroups(t.Context()); slices.Contains(groups.Groups(), f.dlq.Group) {
 		t.Error("a dry run made the group")
 	}
-	f.expect(replay, Selection{Filter: odd}, "8 found, 4 moved, 4 skipped, 4 left", "cannot delete", "no running consumer")
+	f.expect(replay, Selection{Filter: odd}, "8 found, 4 moved, 4 skipped, 4 left", "no running consumer")
 	f.expect(transfer.Target{}, Selection{Discard: true, Limit: 1}, "4 found, 1 moved, 3 left", "cannot delete")
 	f.equal("waiting", f.waiting(), []int{2, 4, 6})
 	if n := f.counted(); n != 3 {

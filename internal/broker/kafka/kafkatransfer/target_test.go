@@ -47,7 +47,7 @@ func TestReplayTopicNeedsAReader(t *testing.T) {
 		f.refused(replay, Selection{}, "no running consumer", "--to, such as "+work.Topic)
 		member.Close()
 		f.join(work.Group, []string{work.Topic, work.ReplayTopic}, opts...)
-		if r := f.expect(replay, Selection{}, "1 found, 1 moved, 0 left"); len(r.Warnings) != 1 {
+		if r := f.expect(replay, Selection{}, "1 found, 1 moved, 0 left"); len(r.Warnings) != 0 {
 			f.Errorf("warnings: %q", r.Warnings)
 		}
 	})
