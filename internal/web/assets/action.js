@@ -150,7 +150,7 @@ export function outcome(job) {
     error, notes(job.notes));
 }
 
-export const furtherCommand = ({ further_command: command }, rate) => command
+const furtherCommand = ({ further_command: command }, rate) => command
   && h('p', 'A scan reaches only the head of each FIFO group. To replay the rest too, whatever their errors, run: ',
     h('code', command, rate > 0 && ` --rate ${rate}`));
 

@@ -1,7 +1,7 @@
 // A dead-letter or parked queue, or a topic's waiting retries: the groups, the messages and the selection. Only a button
 // or Enter starts a scan.
 
-import { actors, furtherCommand, outcome, preview, progress, track, verbs } from './action.js';
+import { actors, outcome, preview, progress, track, verbs } from './action.js';
 import { linkTo, settingsOf, showsLink, updateAddress } from './address.js';
 import { runJob } from './api.js';
 import { h, redraw } from './dom.js';
@@ -106,7 +106,6 @@ function scanProblems(job, acceptLoss) {
       h('p', acceptLoss ? 'With --accept-loss, the broker may have dropped messages that were read.' : 'All messages are still in the queue.'),
       notes(job.notes)),
     gaps(job),
-    furtherCommand(job),
   ];
 }
 
