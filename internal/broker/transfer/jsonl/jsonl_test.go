@@ -53,6 +53,8 @@ func TestBadLines(t *testing.T) {
 		`{`:                                "jq -c",
 		`{"body":}`:                        "invalid JSON",
 		`[{"body":""}]`:                    "JSON array",
+		`[`:                                "jq -c '.[]'",
+		`[{"body":""},`:                    "jq -c '.[]'",
 		`null`:                             "exactly one",
 		`{"body":""},`:                     "text follows",
 		`{"body":{"a":1}}`:                 `"body" has a JSON object`,

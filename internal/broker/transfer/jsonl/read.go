@@ -63,6 +63,9 @@ func parse(raw []byte) (*Record, error) {
 	if bytes.HasPrefix(text, []byte(`"id",`)) || bytes.HasPrefix(text, []byte("id,")) {
 		return nil, errors.New("the file is CSV, which does not keep messages exactly: export them as JSON Lines")
 	}
+	if text[0] == '[' {
+		return nil, errors.New("the line starts a JSON array: use jq -c '.[]' to put each message on its own line")
+	}
 	var l line
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
@@ -101,7 +104,7 @@ func explainJSONError(err error) error {
 		return fmt.Errorf("invalid JSON at byte %d: %w; each line must be one message, as export writes it",
 			syntaxErr.Offset, err)
 	case errors.As(err, &typeErr) && typeErr.Field == "":
-		return fmt.Errorf("the line is a JSON %s: each line must be one object (jq -c '.[]' splits an array)", typeErr.Value)
+		return fmt.Errorf("the line is a JSON %s: each line must be one object", typeErr.Value)
 	case errors.As(err, &typeErr):
 		return fmt.Errorf("%q has a JSON %s: the body and each property must be a string (see jq's tojson), and headers an object",
 			topology.ShortenRunes(typeErr.Field, maxFieldRunes), typeErr.Value)
