@@ -131,6 +131,9 @@ func decodePlan(raw []byte) (planFile, error) {
 	if err != nil {
 		return planFile{}, err
 	}
+	if err := checkCounts(text); err != nil {
+		return planFile{}, err
+	}
 	if err := checkIsPlan(text); err != nil {
 		return planFile{}, err
 	}
@@ -151,6 +154,25 @@ func decodePlan(raw []byte) (planFile, error) {
 		}
 	}
 	return plan, nil
+}
+
+// A real plan reaches the limit on its size before these limits.
+const (
+	maxItems = 2_000_000
+	maxKeys  = 8_000_000
+)
+
+// checkCounts refuses JSON with too many values, without decoding it.
+func checkCounts(text []byte) error {
+	const fix = "plan fewer resources at a time, as with -target"
+
+	switch counts := topology.CountJSON(text, topology.JSONCounts{Items: maxItems, Keys: maxKeys}); {
+	case counts.Items >= maxItems:
+		return errors.New("the plan has more than 2,000,000 list items: " + fix)
+	case counts.Keys > maxKeys:
+		return errors.New("the plan has more than 8,000,000 keys: " + fix)
+	}
+	return nil
 }
 
 // checkIsPlan names the other things that Terraform prints. Most of them would decode as a plan without changes.

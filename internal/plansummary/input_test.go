@@ -121,3 +121,17 @@ func TestNamesInProseAreNoReferences(t *testing.T) {
 		}
 	}
 }
+
+func TestTooManyValuesAreRefused(t *testing.T) {
+	t.Parallel()
+	const start = `{"format_version":"1.2","resource_changes":[`
+
+	for want, input := range map[string]string{
+		"2,000,000 list items": start + strings.Repeat("{},", 2_000_000) + "{}]}",
+		"8,000,000 keys":       start + "{" + strings.Repeat(`"":0,`, 8_000_000) + `"":0}]}`,
+	} {
+		if _, err := plansummary.Read([]byte(input)); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want a limit of %s", err, want)
+		}
+	}
+}

@@ -1,8 +1,11 @@
 package definitions
 
-import "errors"
+import (
+	"errors"
 
-// A decoded value takes far more memory than its JSON, so the file's size alone does not bound memory.
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
+)
+
 const (
 	// maxItems limits the items of all lists, such as queues and bindings.
 	maxItems = 300_000
@@ -10,34 +13,14 @@ const (
 	maxKeys = 3_000_000
 )
 
-// checkCounts refuses JSON with too many values, without decoding it. It leaves syntax errors to the decoder.
+// checkCounts refuses JSON with too many values, without decoding it.
 func checkCounts(text []byte) error {
-	var openBrackets []byte
-	items, keys, inString := 0, 0, false
-	for i := 0; i < len(text); i++ {
-		switch c := text[i]; {
-		case c == '"':
-			inString = !inString
-		case inString && c == '\\':
-			i++
-		case inString:
-		case c == '[', c == '{':
-			openBrackets = append(openBrackets, c)
-		case len(openBrackets) == 0:
-		case c == ']', c == '}':
-			openBrackets = openBrackets[:len(openBrackets)-1]
-		case c == ':':
-			keys++
-		case c == ',' && openBrackets[len(openBrackets)-1] == '[':
-			items++
-		}
-		if items >= maxItems {
-			return errors.New("the file has more than 300,000 queues, bindings and other list items: " +
-				"export one vhost at a time")
-		}
-		if keys > maxKeys {
-			return errors.New("the file has more than 3,000,000 JSON keys: export one vhost at a time")
-		}
+	switch counts := topology.CountJSON(text, topology.JSONCounts{Items: maxItems, Keys: maxKeys}); {
+	case counts.Items >= maxItems:
+		return errors.New("the file has more than 300,000 queues, bindings and other list items: " +
+			"export one vhost at a time")
+	case counts.Keys > maxKeys:
+		return errors.New("the file has more than 3,000,000 JSON keys: export one vhost at a time")
 	}
 	return nil
 }
