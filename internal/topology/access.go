@@ -2,7 +2,6 @@ package topology
 
 import (
 	"encoding/json"
-	"slices"
 	"strings"
 )
 
@@ -54,17 +53,30 @@ type Access struct {
 	Role     AccessRole
 }
 
-// Union returns a, and then the elements of b that a lacks.
-func Union[T comparable](a, b []T) []T {
-	return slices.Concat(a, slices.DeleteFunc(slices.Clone(b), func(x T) bool { return slices.Contains(a, x) }))
+// Union returns the first list, and then the elements of each further list that the earlier lists lack.
+func Union[T comparable](lists ...[]T) (union []T) {
+	isListed := map[T]bool{}
+	for _, list := range lists {
+		for _, x := range list {
+			if !isListed[x] {
+				union = append(union, x)
+			}
+		}
+		for _, x := range list {
+			isListed[x] = true
+		}
+	}
+	return union
 }
 
-// AddPolicies returns the [Broker.AddGrant] of a broker whose [Grant.Policy] is a Document in JSON.
-func AddPolicies[Document any](add func(a, b Document) Document) func(*Grant, Grant) {
-	return func(sum *Grant, g Grant) {
-		var a, b Document
-		_, _ = json.Unmarshal([]byte(sum.Policy), &a), json.Unmarshal([]byte(g.Policy), &b) // EncodePolicy wrote them
-		sum.Policy = EncodePolicy(add(a, b))
+// AddPolicies returns the [Broker.AddGrants] of a broker whose [Grant.Policy] is a Document in JSON.
+func AddPolicies[Document any](add func(...Document) Document) func(*Grant, []Grant) {
+	return func(sum *Grant, grants []Grant) {
+		documents := make([]Document, len(grants))
+		for i, g := range grants {
+			_ = json.Unmarshal([]byte(g.Policy), &documents[i]) // EncodePolicy wrote it
+		}
+		sum.Policy = EncodePolicy(add(documents...))
 	}
 }
 

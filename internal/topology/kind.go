@@ -52,8 +52,8 @@ type Broker struct {
 	Schedule func([]time.Duration) ([]time.Duration, error)
 	// Grant returns the permissions that a role needs on a topic.
 	Grant func(Manifest, AccessRole) (Grant, error)
-	// AddGrant adds the permissions of g to sum, whose fields For and Notes already cover both.
-	AddGrant func(sum *Grant, g Grant)
+	// AddGrants gives sum the permissions of all the grants. Its fields For and Notes already cover them.
+	AddGrants func(sum *Grant, grants []Grant)
 	// IAMGrant, if set, returns an IAM policy instead of Grant's permissions, for the cluster with this ARN.
 	IAMGrant func(cluster string, roles ...Access) (Grant, error)
 	// OwnRoles are the roles that Grant takes in addition to [AccessRoles].
@@ -173,21 +173,40 @@ func (b Brokers) Grant(m Manifest, role AccessRole) (Grant, error) {
 
 // Combine returns one grant for each broker and vhost, which allows what its grants from [Brokers.Grant] allow.
 func (b Brokers) Combine(grants []Grant) (combined []Grant) {
+	type place struct{ broker, vhost string }
+	var places []place
+	byPlace := map[place][]Grant{}
 	for _, g := range grants {
-		m := g.For[0].Manifest
-		i := slices.IndexFunc(combined, func(other Grant) bool {
-			return other.For[0].Manifest.Broker == m.Broker && other.For[0].Manifest.VHost == m.VHost
-		})
-		if i < 0 {
-			combined = append(combined, g)
-			continue
+		p := place{g.For[0].Manifest.Broker, g.For[0].Manifest.VHost}
+		if byPlace[p] == nil {
+			places = append(places, p)
 		}
-		sum := &combined[i]
-		sum.For, sum.Notes = slices.Concat(sum.For, g.For), Union(sum.Notes, g.Notes)
-		broker, _ := b.Find(m.Broker) // Grant has found it
-		broker.AddGrant(sum, g)
+		byPlace[p] = append(byPlace[p], g)
+	}
+
+	for _, p := range places {
+		broker, _ := b.Find(p.broker) // Grant has found it
+		combined = append(combined, broker.sumOf(byPlace[p]))
 	}
 	return combined
+}
+
+func (b Broker) sumOf(grants []Grant) Grant {
+	sum := grants[0]
+	if len(grants) == 1 {
+		return sum
+	}
+
+	sum.For = make([]Access, 0, len(grants))
+	var notes [][]string
+	for _, g := range grants {
+		sum.For = append(sum.For, g.For...)
+		notes = append(notes, g.Notes)
+	}
+	sum.Notes = Union(notes...)
+
+	b.AddGrants(&sum, grants)
+	return sum
 }
 
 // Roles lists the access roles of all brokers.

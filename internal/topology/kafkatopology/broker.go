@@ -12,7 +12,7 @@ import (
 var Broker = topology.Broker{
 	Name: Name, Title: "Apache Kafka", QueueObject: "kafka", OwnConventions: []topology.Convention{topology.Spring},
 	Names: queueNames, Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw, Grant: grant,
-	AddGrant: topology.AddPolicies(topology.Union[ACL]), IAMGrant: iamGrant,
+	AddGrants: topology.AddPolicies(topology.Union[ACL]), IAMGrant: iamGrant,
 	QueueOf: queueOf, MarksDone: true, GroupTitle: "Key", Sandbox: sandbox, TakesAnyKey: true, RetiresQueues: true,
 	ContentHeaders: [2]string{"content-type", "content-encoding"},
 	Schedule:       func(delays []time.Duration) ([]time.Duration, error) { return delays, nil },

@@ -37,13 +37,19 @@ func iamGrant(cluster string, roles ...topology.Access) (topology.Grant, error) 
 		Resource       []string
 	}
 	var statements []statement
+	isAllowed := map[[2]string]bool{}
 	allow := func(action, resource string) {
+		if isAllowed[[2]string{action, resource}] {
+			return
+		}
+		isAllowed[[2]string{action, resource}] = true
+
 		action = "kafka-cluster:" + action
 		i := slices.IndexFunc(statements, func(s statement) bool { return s.Action == action })
 		if i < 0 {
 			i, statements = len(statements), append(statements, statement{Effect: "Allow", Action: action})
 		}
-		statements[i].Resource = topology.Union(statements[i].Resource, []string{resource})
+		statements[i].Resource = append(statements[i].Resource, resource)
 	}
 	allow("Connect", cluster)
 	g := topology.Grant{For: roles}

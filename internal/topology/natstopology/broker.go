@@ -14,7 +14,7 @@ import (
 // Broker is the broker's entry in the table of brokers.
 var Broker = topology.Broker{
 	Name: Name, Title: "NATS JetStream", Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw, Grant: grant,
-	AddGrant:    topology.AddPolicies(addPermissions),
+	AddGrants:   topology.AddPolicies(addPermissions),
 	QueueObject: "jetstream", Names: queueNames, Sandbox: sandbox,
 	ContentHeaders: [2]string{"Content-Type", "Content-Encoding"},
 	Schedule:       func(delays []time.Duration) ([]time.Duration, error) { return delays, nil },

@@ -76,11 +76,13 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 	return g, nil
 }
 
-func addPermissions(a, b permissions) permissions {
-	return permissions{
-		allowList{topology.Union(a.Publish.Allow, b.Publish.Allow)},
-		allowList{topology.Union(a.Subscribe.Allow, b.Subscribe.Allow)},
+func addPermissions(all ...permissions) permissions {
+	var publish, subscribe [][]string
+	for _, p := range all {
+		publish = append(publish, p.Publish.Allow)
+		subscribe = append(subscribe, p.Subscribe.Allow)
 	}
+	return permissions{allowList{topology.Union(publish...)}, allowList{topology.Union(subscribe...)}}
 }
 
 // consumerSubjects lists the subjects that a consumer of a queue publishes to. It lists two ack subjects, because NATS

@@ -15,7 +15,7 @@ const ConsumerPrefix = "redeliver-consumer-"
 var Broker = topology.Broker{
 	Name: Name, Title: "Redis Streams", Validate: validateManifest, Capabilities: capabilities, Route: route, Draw: draw, Grant: grant,
 	RetiresQueues: true,
-	AddGrant:      addGrant,
+	AddGrants:     addGrants,
 	QueueObject:   "redis", Names: queueNames, Sandbox: sandbox,
 	Schedule: func(delays []time.Duration) ([]time.Duration, error) { return delays, nil },
 	Limits: func(m topology.Manifest) topology.Limits {

@@ -82,12 +82,16 @@ func grant(m topology.Manifest, role topology.AccessRole) (topology.Grant, error
 	return g, nil
 }
 
-// addGrant adds another role's rules as selectors, so that its commands do not apply to the first role's keys.
+// addGrants adds another role's rules as selectors, so that its commands do not apply to the first role's keys.
 // Topics of the first role share the root rules, because a replay between them uses both keys in one script.
-func addGrant(sum *topology.Grant, g topology.Grant) {
-	root, _, _ := strings.Cut(g.Rules, " (")
-	if g.For[0].Role != sum.For[0].Role {
-		g.Rules = "(" + root + ")" + strings.TrimPrefix(g.Rules, root)
+func addGrants(sum *topology.Grant, grants []topology.Grant) {
+	var rules []string
+	for _, g := range grants {
+		root, _, _ := strings.Cut(g.Rules, " (")
+		if g.For[0].Role != sum.For[0].Role {
+			g.Rules = "(" + root + ")" + strings.TrimPrefix(g.Rules, root)
+		}
+		rules = append(rules, g.Rules)
 	}
-	sum.Rules += " " + g.Rules
+	sum.Rules = strings.Join(rules, " ")
 }

@@ -26,7 +26,7 @@ var Broker = topology.Broker{
 		return limits
 	},
 	Schedule:     func(delays []time.Duration) ([]time.Duration, error) { return delays, nil },
-	AddGrant:     addGrant,
+	AddGrants:    addGrants,
 	UpgradeSteps: upgradeSteps,
 	Grant: func(m topology.Manifest, role topology.AccessRole) (topology.Grant, error) {
 		permissions, err := Permissions(m, role)

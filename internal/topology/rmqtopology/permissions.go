@@ -167,15 +167,17 @@ func anyOf(patterns []string) string {
 	return strings.Join(slices.Compact(patterns), "|")
 }
 
-// addGrant computes the patterns again, because only patterns that were not shortened can be shortened together.
-func addGrant(sum *topology.Grant, _ topology.Grant) {
+// addGrants computes the patterns again, because only patterns that were not shortened can be shortened together.
+func addGrants(sum *topology.Grant, _ []topology.Grant) {
 	var sets []topology.PermissionSet
-	var notes []string
+	var notes [][]string
 	for _, access := range sum.For {
 		set, _ := Permissions(access.Manifest, access.Role) // each has been granted
-		sets, notes = append(sets, set), topology.Union(notes, set.Notes)
+		sets = append(sets, set)
+		notes = append(notes, set.Notes)
 	}
+
 	union := UnitePermissions(sets)
-	union.Notes = notes
+	union.Notes = topology.Union(notes...)
 	sum.PermissionSet = FitPermissions(union)
 }

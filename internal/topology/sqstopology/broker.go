@@ -19,7 +19,7 @@ var Broker = topology.Broker{
 		receives := int64(MaxReceiveCount(m))
 		return topology.Limits{Redeliveries: receives - 1, Limited: receives > 0, Lease: Attributes(m.WorkQueue.Attributes).VisibilityTimeout()}
 	},
-	AddGrant: topology.AddPolicies(addStatements),
+	AddGrants: topology.AddPolicies(addStatements),
 	Grant: func(m topology.Manifest, role topology.AccessRole) (topology.Grant, error) {
 		policy, notes, err := IAMPolicy(m, role)
 		return topology.Grant{PermissionSet: topology.PermissionSet{Notes: notes}, Policy: policy}, err

@@ -187,19 +187,31 @@ func (p *iamPolicy) allowKey(sid string, actions []string, q topology.ManifestQu
 	p.statements = append(p.statements, iamStatement{Sid: sid, Effect: "Allow", Action: actions, Resource: []string{resource}, Condition: condition})
 }
 
-// addStatements adds b to a. Statements with one purpose share their resources, because IAM limits a policy's size and
-// refuses a repeated Sid.
-func addStatements(a, b iamDocument) iamDocument {
-	for _, s := range b.Statement {
-		i := slices.IndexFunc(a.Statement, func(other iamStatement) bool { return other.Sid == s.Sid })
-		if i >= 0 && maps.EqualFunc(a.Statement[i].Condition, s.Condition, maps.Equal) {
-			a.Statement[i].Resource = topology.Union(a.Statement[i].Resource, s.Resource)
-			continue
+// addStatements joins policies. Statements with one purpose share their resources, because IAM limits a policy's size
+// and refuses a repeated Sid.
+func addStatements(documents ...iamDocument) iamDocument {
+	sum := iamDocument{Version: documents[0].Version}
+	// resources has the lists that each statement of the sum unites.
+	var resources [][][]string
+
+	for _, document := range documents {
+		for _, s := range document.Statement {
+			i := slices.IndexFunc(sum.Statement, func(other iamStatement) bool { return other.Sid == s.Sid })
+			if i >= 0 && maps.EqualFunc(sum.Statement[i].Condition, s.Condition, maps.Equal) {
+				resources[i] = append(resources[i], s.Resource)
+				continue
+			}
+
+			if i >= 0 {
+				s.Sid += strconv.Itoa(len(sum.Statement))
+			}
+			sum.Statement = append(sum.Statement, s)
+			resources = append(resources, [][]string{s.Resource})
 		}
-		if i >= 0 {
-			s.Sid += strconv.Itoa(len(a.Statement))
-		}
-		a.Statement = append(a.Statement, s)
 	}
-	return a
+
+	for i := range sum.Statement {
+		sum.Statement[i].Resource = topology.Union(resources[i]...)
+	}
+	return sum
 }
