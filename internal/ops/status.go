@@ -97,6 +97,8 @@ type Queue struct {
 	// UnackedExcludesRetries says that Unacked excludes waiting retries, so a high Unacked does not mean that consumers
 	// are full.
 	UnackedExcludesRetries bool `json:"-"`
+	// MissingReader names the consumer or group that a stream lacks. See [Queue.ReportMissingReader].
+	MissingReader string `json:"-"`
 	// Migration describes an unfinished Terraform apply that recreates this RabbitMQ queue with new arguments.
 	Migration string `json:"-"`
 	// Problems are the reasons why a work queue's messages are blocked or were lost, a sentence each.
@@ -106,6 +108,14 @@ type Queue struct {
 	// Stalls are the signs that its consumers make no progress, a sentence each. They are expected while the topic is
 	// paused.
 	Stalls []string `json:"-"`
+}
+
+// ReportMissingReader reports a work queue whose stream exists with these messages, but lacks the topic's reader. kind
+// is "consumer" or "group".
+func (q *Queue) ReportMissingReader(kind, name string, messages int64) {
+	q.MissingReader = fmt.Sprintf("%s %q", kind, name)
+	q.State = "without its " + kind
+	q.Messages = &messages
 }
 
 // QueuesOf lists a manifest's queues, without counts: the work queues, the hold queues by tier, the dead-letter queue
@@ -229,6 +239,9 @@ func listProblems(m topology.Manifest, queues []Queue) []string {
 			addProblem("%s %q is missing: run redeliver verify to list all missing objects, and terraform apply to create them",
 				RoleName(q.Role), q.Name)
 			continue
+		case q.MissingReader != "":
+			addProblem("%s of work queue %q is missing, so nothing is delivered from its stream, which has %s: "+
+				"create it, for example with terraform apply", q.MissingReader, q.Name, MessageCount(*q.Messages))
 		case q.State == "minority":
 			addProblem("queue %q has only a minority of its replicas: its messages are unavailable", q.Name)
 		case q.State != "":

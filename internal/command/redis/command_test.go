@@ -26,7 +26,7 @@ func TestVerify(t *testing.T) {
 		f.do("expire", dlq, 100000)
 		f.do("set", parked, "x")
 		f.Run("verify orders.json", 1, "2 missing, 2 drifted", "orders/redeliver", "PERSIST", "type is string on the broker")
-		f.Run("status orders.json", 1, `work queue "orders" is missing`)
+		f.Run("status orders.json", 1, `group "redeliver" of work queue "orders" is missing`, "has 1 message")
 
 		m := f.provision(spec("mail", "mail-dlq"))
 		f.Run("verify mail.json", 1, "4 unknown", "NOPERM")

@@ -2,7 +2,10 @@ package natsops
 
 import (
 	"context"
+	"errors"
 	"fmt"
+
+	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsapi"
@@ -65,9 +68,14 @@ func (t *topic) readQueue(ctx context.Context, q *ops.Queue, stream natsapi.Stre
 		q.Oldest = stream.State.FirstTime
 	}
 	c, err := t.conn.Consumer(ctx, js.Stream, js.Consumer)
-	// A missing consumer is an error only for the work queue. A dead-letter or parked queue works without one.
-	if err != nil && (q.Role == topology.RoleWork || !natsapi.IsMissing(err)) {
+	isConsumerMissing := errors.Is(err, jetstream.ErrConsumerNotFound)
+	if err != nil && !isConsumerMissing {
 		return err
+	}
+	// A dead-letter or parked queue works without a consumer.
+	if isConsumerMissing && q.Role == topology.RoleWork {
+		q.ReportMissingReader("consumer", js.Consumer, int64(natstransfer.Count(stream)))
+		return nil
 	}
 	if pastMaxDeliver, err := t.conn.CountStranded(ctx, stream, c); pastMaxDeliver > 0 && err == nil {
 		q.State = fmt.Sprintf("stuck with %d of its messages past max_deliver (if the application "+

@@ -36,9 +36,11 @@ func (t *topic) Status(ctx context.Context) (ops.Status, error) {
 			q.UncheckedReason = err.Error()
 		case err != nil:
 			return ops.Status{}, err
-		// A missing group matters only for the work queue. A dead-letter or parked queue works without one.
-		case keyType != redisapi.TypeStream, !found && q.Role == topology.RoleWork:
+		case keyType != redisapi.TypeStream:
 			q.Missing = true
+		// A dead-letter or parked queue works without a group.
+		case !found && q.Role == topology.RoleWork:
+			q.ReportMissingReader("group", spec.Group, live.Length)
 		case q.Role != topology.RoleWork:
 			setCounts(q, live, group)
 		default:

@@ -196,3 +196,25 @@ func TestStatusAfterRestart(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusNamesTheMissingPart(t *testing.T) {
+	t.Parallel()
+	o := newOrders(t, redistest.Options{})
+	expect := func(messages int64, want string) {
+		t.Helper()
+		s := o.status()
+		if s.Messages(topology.RoleWork) != messages || !strings.Contains(fmt.Sprint(s.NeedsAttention), want) {
+			t.Errorf("got %d messages and %q, want %d and %q", s.Messages(topology.RoleWork), s.NeedsAttention, messages, want)
+		}
+		if _, err := s.Backlog(); err == nil {
+			t.Errorf("%s, but the backlog is known", want)
+		}
+	}
+
+	o.add(3, unlimited)
+	o.lua("redis.call('XGROUP', 'DESTROY', KEYS[1], 'redeliver')")
+	expect(3, `group "redeliver" of work queue "orders" is missing`)
+
+	o.lua("call('DEL')")
+	expect(0, `[work queue "orders" is missing`)
+}
