@@ -73,6 +73,7 @@ func (b *Broker) Read(ctx context.Context) (Account, error) {
 func readStream(ctx context.Context, conn *natsapi.Conn, live natsapi.Stream) (natsdiscover.Stream, error) {
 	s := natsdiscover.Stream{
 		Name: live.Name(), Settings: live.Settings(), AllConsumers: live.State.Consumers, IsInCluster: live.IsInCluster(),
+		Config: live.Config, Messages: live.State.Msgs, Bytes: live.State.Bytes,
 	}
 	if s.AllConsumers == 0 {
 		return s, nil
@@ -90,7 +91,7 @@ func readStream(ctx context.Context, conn *natsapi.Conn, live natsapi.Stream) (n
 		}
 		s.Consumers = append(s.Consumers, natsdiscover.Consumer{
 			Name: c.Name, Settings: c.OwnSettings(live), Expires: c.Settings()[natstopology.InactiveTimeout],
-			Stranded: pastMaxDeliver,
+			Stranded: pastMaxDeliver, Config: c.Config, IsPaused: c.Paused,
 		})
 	}
 	return s, err

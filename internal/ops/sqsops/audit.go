@@ -51,7 +51,7 @@ func (b *Broker) AuditScope(ctx context.Context, name string) (ops.Audit, error)
 	var missing missingDefaults
 	for name, url := range urls {
 		missing.add(name, r.queues[url], r.queues[targets[name]])
-		queueFindings := sqstopology.AuditSenders(name, r.queues[url])
+		queueFindings := sqstopology.AuditAccess(name, r.queues[url])
 		if r.deniedErrors[targets[name]] == "" {
 			queueFindings = append(queueFindings, sqstopology.Audit(name, r.queues[url], r.queues[targets[name]])...)
 		}

@@ -75,7 +75,7 @@ func (c checker) audit(ctx context.Context, m topology.Manifest) (ops.Audit, err
 
 		var target sqstopology.Attributes
 		if err == nil {
-			findings = append(findings, sqstopology.AuditSenders(q.Name, live.Attributes)...)
+			findings = append(findings, sqstopology.AuditAccess(q.Name, live.Attributes)...)
 			target, err = c.redriveTarget(ctx, q.Manifest, live.Attributes)
 		}
 

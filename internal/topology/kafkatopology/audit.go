@@ -2,6 +2,7 @@ package kafkatopology
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
@@ -20,13 +21,15 @@ const (
 	RuleBacklogExpires  topology.Rule = "kafka-backlog-expires"
 	RuleUnreadDeleted   topology.Rule = "kafka-unread-deleted"
 	RuleGroupSkips      topology.Rule = "kafka-group-skips"
+	RuleBrief           topology.Rule = HazardBrief
+	RuleRefusing        topology.Rule = HazardRefusing
 )
 
 // AuditRules lists the audit rules of Kafka.
 func AuditRules() []topology.Rule {
 	return []topology.Rule{
 		RuleCompacted, RuleExpires, RuleSizeLimit, RuleShortRetention, RuleMessageSize, RuleOneReplica, RuleMinInSync,
-		RuleUncleanElection, RuleBacklogExpires, RuleUnreadDeleted, RuleGroupSkips,
+		RuleUncleanElection, RuleBacklogExpires, RuleUnreadDeleted, RuleGroupSkips, RuleBrief, RuleRefusing,
 	}
 }
 
@@ -45,6 +48,9 @@ type Use struct {
 	Source Topic
 	// Delay is how long a record waits there for its retries, if known.
 	Delay time.Duration
+	// HasRetries says that a hold, replay, dead-letter or parked topic belongs to the same topic. Only an audit needs
+	// this evidence that the records are work.
+	HasRetries bool
 }
 
 // AuditTopic reports the settings that can make a Kafka topic lose records. The parameter brokers is the size of the
@@ -58,19 +64,37 @@ func AuditTopic(t Topic, use Use, brokers int) []topology.Finding {
 	f.Add(t.ReplicationFactor > 1 && t.Configs[MinInSync] == "1", RuleMinInSync, topology.SeverityWarning,
 		subject+" can confirm a record that only one broker has.", "Use three replicas, and set "+MinInSync+" to 2.")
 
+	findings := f.List
 	judgment := Judge(Subject{Topic: t, Use: use})
 	for _, risk := range judgment.Risks {
 		r := judgment.rules[risk.Difference.Key]
-		severity := topology.SeverityWarning
-		if r.isFault && r.audit != RuleSizeLimit {
-			severity = topology.SeverityError
+		isReported := slices.ContainsFunc(f.List, func(other topology.Finding) bool { return other.Rule == r.audit })
+		if isReported || !r.isAudited(use) {
+			continue
 		}
 
-		// The limits of a topic that is not a queue are its owner's decision.
-		isAudited := r.audit == RuleUncleanElection || r.audit != "" && use.Role != ""
-		f.Add(isAudited, r.audit, severity, risk.Problem(), risk.Fix)
+		risk.Rule = r.audit
+		if r.audit == RuleSizeLimit {
+			risk.Severity = topology.SeverityWarning
+		}
+		findings = append(findings, risk)
 	}
-	return f.List
+	return topology.AuditFindings(t.Name, findings...)
+}
+
+// isAudited reports whether an audit applies the rule to a Kafka topic. The limits of a topic that is not a queue are
+// its owner's decision.
+func (r riskRule) isAudited(use Use) bool {
+	switch r.audit {
+	case "":
+		return false
+	case RuleUncleanElection:
+		return true
+	case RuleBrief, RuleRefusing, RuleMinInSync:
+		return use.HasRetries
+	default:
+		return use.Role != ""
+	}
 }
 
 // ExpiringAge is the age from which a record counts as about to expire: four fifths of the way from the end of its

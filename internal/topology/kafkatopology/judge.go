@@ -10,7 +10,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// The rules of hazards that are not audit rules too.
+// The rules of further hazards.
 const (
 	HazardLossy      = "kafka-lossy-config"
 	HazardRefusing   = "kafka-refusing-config"
@@ -120,7 +120,7 @@ var riskRules = []riskRule{
 		want:    always("-1"),
 	},
 	{
-		name: HazardBrief, isForeignOnly: true,
+		name: HazardBrief, audit: RuleBrief, isForeignOnly: true,
 		keys: []string{RetentionMs}, condition: "leaves less than an hour to read an `existing` topic or a hold queue",
 		applies: func(s Subject, _ string) bool { return s.ExpiresSoon() },
 		want:    Subject.safeRetention,
@@ -138,7 +138,7 @@ var riskRules = []riskRule{
 		want:    always(atLeast(minBatchBytes)),
 	},
 	{
-		name: HazardRefusing, isForeignOnly: true,
+		name: HazardRefusing, audit: RuleRefusing, isForeignOnly: true,
 		keys:      []string{segmentBytes, internalSegmentBytes, maxDecompressedBytes},
 		condition: "is below `" + MaxMessageBytes + "`",
 		applies: func(s Subject, value string) bool {
@@ -147,7 +147,7 @@ var riskRules = []riskRule{
 		want: func(s Subject) string { return atLeast(Limit(s.Configs[MaxMessageBytes])) },
 	},
 	{
-		name: HazardRefusing, isForeignOnly: true,
+		name: HazardRefusing, audit: RuleRefusing, isForeignOnly: true,
 		keys: []string{AgeLimit, timestampAfter, timestampDifference}, condition: "is below 5 minutes",
 		applies: func(s Subject, value string) bool {
 			return !s.stampsRecords() && Limit(value) < minTimestampSlack.Milliseconds()
@@ -162,7 +162,7 @@ var riskRules = []riskRule{
 	},
 	{
 		// An inherited 1 is Kafka's default, and two replicas have no value that is both safe and available.
-		name: string(RuleMinInSync), isForeignOnly: true,
+		name: string(RuleMinInSync), audit: RuleMinInSync, isForeignOnly: true,
 		keys: []string{MinInSync}, condition: "needs all of three or more replicas, or is set to 1 on such a topic",
 		applies: func(s Subject, value string) bool {
 			isLowered := value == "1" && slices.Contains(s.Overrides, MinInSync)

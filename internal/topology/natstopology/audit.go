@@ -20,13 +20,15 @@ const (
 	RuleConsumerExpires topology.Rule = "nats-consumer-expires"
 	RuleFewerReplicas   topology.Rule = "nats-fewer-replicas"
 	RuleClosed          topology.Rule = "nats-interrupted-delete"
+	RuleNoConsumer      topology.Rule = "nats-no-consumer"
 )
 
 // AuditRules lists the audit rules of NATS.
 func AuditRules() []topology.Rule {
 	return []topology.Rule{
 		RuleMemoryStorage, RuleMaxAge, RuleDiscardOld, RuleNoInterest, RuleMaxDeliver, RuleBackOff, RuleAckPolicy,
-		RuleConsumerExpires, RuleFewerReplicas, RuleClosed,
+		RuleConsumerExpires, RuleFewerReplicas, RuleClosed, RuleNoConsumer,
+		RulePaused, RuleNoSubject, RuleSetting, RulePermanent, RuleLimit, RuleCopies,
 	}
 }
 

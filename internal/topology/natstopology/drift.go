@@ -7,7 +7,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
-// The rules of hazards that an audit does not have, because they need a topic's configuration.
+// The rules of the hazards that [Judge] and [CopyHazards] find, and of a missing stream.
 const (
 	RulePermanent     topology.Rule = "nats-permanent-setting"
 	RuleSetting       topology.Rule = "nats-setting"

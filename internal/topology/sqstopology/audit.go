@@ -2,6 +2,7 @@ package sqstopology
 
 import (
 	"fmt"
+	"maps"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
@@ -13,13 +14,23 @@ const (
 	RuleRetentionShorter topology.Rule = "dlq-retention-below-source"
 	RuleRetentionShort   topology.Rule = "dlq-retention-short"
 	RuleManagedKey       topology.Rule = "managed-key-blocks-service"
+	RulePolicyDenies     topology.Rule = HazardPolicyDenies
+	RuleRedrives         topology.Rule = HazardRedrives
+	RuleMessageSize      topology.Rule = "dlq-message-size"
 )
 
 // AuditRules lists the audit rules of SQS.
 func AuditRules() []topology.Rule {
 	return []topology.Rule{
 		RuleTargetMissing, RuleRedriveDenied, RuleRetentionShorter, RuleRetentionShort, RuleManagedKey,
+		RulePolicyDenies, RuleRedrives, RuleMessageSize,
 	}
+}
+
+// AuditAccess checks the access policy of a queue. The findings' Scope, which is the region, is left empty.
+func AuditAccess(name string, queue Attributes) []topology.Finding {
+	denials := Denials(name, queue.ARN(), queue[AttrPolicy])
+	return append(AuditSenders(name, queue), topology.AuditFindings(name, denials...)...)
 }
 
 // Audit checks the redrive policy of a queue. The parameter target holds the attributes of its dead-letter queue, and
@@ -66,5 +77,33 @@ func Audit(name string, queue, target Attributes) []topology.Finding {
 			fmt.Sprintf("A message that fails all its receives in queue %q stays in %q for only %s before SQS deletes it.",
 				name, arn, topology.FormatWait(timeLeft)), retentionFix)
 	}
-	return out
+	return append(out, auditTarget(name, queue, nameOf(arn), target)...)
+}
+
+// auditTarget judges a queue's dead-letter queue as the plan does for a custom topic.
+func auditTarget(name string, queue Attributes, targetName string, target Attributes) []topology.Finding {
+	// SQS reports its default size as if it were configured.
+	stated := maps.Clone(queue)
+	if queue.MaxMessageSize() == MaxMessageSize {
+		delete(stated, AttrMaxMessageSize)
+	}
+
+	work := topology.ManifestQueue{Name: name, ARN: queue.ARN(), Attributes: topology.SQSAttributes(stated)}
+	s := Subject{
+		Name: targetName, Role: topology.RoleDeadLetter, Live: target,
+		Manifest: topology.Manifest{Topic: name, Convention: topology.Custom, WorkQueue: work},
+	}
+
+	var j Judgment
+	j.judgeSize(s)
+	j.judgeRedrive(s)
+
+	for i := range j.Hazards {
+		h := &j.Hazards[i]
+		h.Related = []string{targetName}
+		if h.Rule == WarnSmallDeadSize {
+			h.Rule = RuleMessageSize
+		}
+	}
+	return topology.AuditFindings(name, j.Hazards...)
 }

@@ -9,11 +9,14 @@ import (
 func (f Found) Audit(brokers int) (findings []topology.Finding) {
 	uses := map[string]kafkatopology.Use{}
 	for name, role := range f.Failures {
-		uses[name] = kafkatopology.Use{Role: role}
+		uses[name] = kafkatopology.Use{Role: role, HasRetries: true}
 	}
 	for _, t := range f.Topics {
-		for _, part := range kafkatopology.Parts(t.Manifest()) {
+		parts := kafkatopology.Parts(t.Manifest())
+		for _, part := range parts {
 			use := kafkatopology.Use{Role: part.Role, Delay: part.Wait}
+			// Several groups can read one work topic, and only some of them may retry.
+			use.HasRetries = len(parts) > 1 || uses[part.Topic].HasRetries
 			if part.Topic != t.Topic {
 				use.Source = f.Cluster.Topics[t.Topic]
 			}

@@ -117,9 +117,17 @@ func TestAudit(t *testing.T) {
 	examples := findingtest.Collect(t, "Kafka: audit")
 	for change, want := range map[string]string{
 		"o cleanup.policy compact":                   "",
-		"o retention.ms 1000":                        "",
+		"o retention.ms 1000":                        "kafka-brief-retention:o",
+		"o retention.ms 3600000":                     "",
+		"read retention.ms 1000":                     "",
+		"o message.timestamp.before.max.ms 1000":     "kafka-refusing-config:o",
+		"o segment.bytes 14":                         "kafka-refusing-config:o",
+		"read message.timestamp.before.max.ms 1000":  "",
+		"o min.insync.replicas 3":                    "kafka-min-insync-replicas:o",
+		"o min.insync.replicas 2":                    "",
+		"o min.insync.replicas 1":                    "kafka-min-insync-replicas:o",
 		"idle retention.bytes 5":                     "",
-		"o-hold-60s retention.ms 600000":             "",
+		"o-hold-60s retention.ms 600000":             "kafka-brief-retention:o-hold-60s",
 		"o-hold-60s retention.ms 60000":              "kafka-retention-below-delay:o-hold-60s",
 		"o-hold-60s cleanup.policy compact,delete":   "kafka-compacted:o-hold-60s",
 		"o-replay retention.ms 1000":                 "kafka-dlq-expires:o-replay",
@@ -131,7 +139,7 @@ func TestAudit(t *testing.T) {
 		"idle unclean.leader.election.enable true":   "kafka-unclean-election:idle",
 		"o-dlq unclean.leader.election.enable false": "",
 	} {
-		c := cluster("o:o-consumer o-dlq o-replay o-hold-60s lone-dlt idle")
+		c := cluster("o:o-consumer o-dlq o-replay o-hold-60s lone-dlt idle read:reports")
 		for name, topic := range c.Topics {
 			topic.ReplicationFactor = 3
 			c.Topics[name] = topic

@@ -4,7 +4,6 @@
 package natsdiscover
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -25,6 +24,9 @@ type Stream struct {
 	Ephemeral    []string
 	// IsInCluster is true if the stream could have several replicas.
 	IsInCluster bool
+	// Config has the settings that Settings omits. Messages and Bytes are what the stream stores.
+	Config          natstopology.Config
+	Messages, Bytes uint64
 }
 
 // Consumer is a live durable consumer.
@@ -35,6 +37,9 @@ type Consumer struct {
 	Expires string
 	// Stranded is the number of messages that reached max_deliver, and are still in a work queue.
 	Stranded uint64
+	// Config has the settings that Settings omits.
+	Config   natstopology.Config
+	IsPaused bool
 }
 
 // Role infers the stream's role from its name and subject.
@@ -152,46 +157,4 @@ func (a Account) Manifests() []topology.Manifest {
 	return topology.WithStandaloneQueues(topics, failureQueues, func(name string) topology.Manifest {
 		return template.Standalone(roles[name], natstopology.Target(name).ManifestQueue)
 	})
-}
-
-// Audit reports the settings of all streams and durable consumers that lose messages or leave them stuck.
-func (a Account) Audit() []topology.Finding {
-	var findings []topology.Finding
-	for _, s := range a {
-		findings = append(findings, natstopology.AuditStream(s.Name, s.Settings, s.AllConsumers)...)
-		for _, c := range s.Consumers {
-			settings := maps.Clone(c.Settings)
-			if c.Expires != "" {
-				settings[natstopology.InactiveTimeout] = c.Expires
-			}
-			findings = append(findings, natstopology.AuditConsumer(s.Name, c.Name, settings)...)
-		}
-	}
-	settings := map[string]topology.JetStreamSettings{}
-	for _, s := range a {
-		settings[s.Name] = s.Settings
-	}
-	for _, t := range a.Topics() {
-		for _, name := range []string{t.DeadLetterQueue, t.ParkedQueue} {
-			findings = append(findings,
-				natstopology.AuditReplicas(t.Stream.Name, t.Stream.Settings, name, settings[name])...)
-		}
-	}
-	return findings
-}
-
-// Notes names the streams that lack the replicas of a new stream.
-func (a Account) Notes() []string {
-	var unreplicated []string
-	for _, s := range a {
-		if s.IsInCluster && natstopology.LimitOf(s.Settings, natstopology.Replicas) == 1 {
-			unreplicated = append(unreplicated, s.Name)
-		}
-	}
-	if len(unreplicated) == 0 {
-		return nil
-	}
-
-	return []string{"A stream with one replica loses its messages with its server's disk. New streams get up to three. " +
-		"Set replicas on " + topology.QuotedList(unreplicated) + "."}
 }

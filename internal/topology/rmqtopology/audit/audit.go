@@ -30,6 +30,10 @@ const (
 	RuleOneReplica        topology.Rule = "quorum-one-replica"
 	RuleTransientExchange topology.Rule = "exchange-transient"
 	RuleMisspelled        topology.Rule = "argument-misspelled"
+
+	RuleDuplicates      topology.Rule = "duplicate-route"
+	RuleWildcard        topology.Rule = "wildcard-on-direct"
+	RuleRetriesOverflow topology.Rule = "retries-overflow"
 )
 
 // Rules lists the audit rules of RabbitMQ.
@@ -37,7 +41,7 @@ func Rules() []topology.Rule {
 	return []topology.Rule{
 		RuleUnroutable, RuleCycle, RuleDeliveryLimit, RuleExpires, RuleOverflows, RuleTemporary, RuleHoldConsumed, RuleHoldNoReturn, RuleNoExit,
 		RulePolicyShadowed, RulePolicyNotApplied, RuleWorkDrops, RuleRouteMissing, RuleFanout, RuleAlternate,
-		RuleOneReplica, RuleTransientExchange, RuleMisspelled,
+		RuleOneReplica, RuleTransientExchange, RuleMisspelled, RuleDuplicates, RuleWildcard, RuleRetriesOverflow,
 	}
 }
 
@@ -53,8 +57,8 @@ type vhost struct {
 	findings     []topology.Finding
 }
 
-// Run audits a vhost. If the broker's version is unknown, it assumes RabbitMQ 4.0 or later.
-func Run(s definitions.Snapshot) []topology.Finding {
+// newVHost follows the routes of a vhost, and infers the roles of its queues.
+func newVHost(s definitions.Snapshot) *vhost {
 	v := &vhost{Snapshot: s, routes: s.Routes(), byName: make(map[string]*queue, len(s.Queues))}
 	v.sourceCounts = map[string]int{}
 	for _, definition := range s.Queues {
@@ -67,6 +71,12 @@ func Run(s definitions.Snapshot) []topology.Finding {
 	v.traceAll()
 	v.findHoldQueues()
 	v.findDeadLetterQueues()
+	return v
+}
+
+// Run audits a vhost. If the broker's version is unknown, it assumes RabbitMQ 4.0 or later.
+func Run(s definitions.Snapshot) []topology.Finding {
+	v := newVHost(s)
 	for _, q := range v.queues {
 		if q.isHold {
 			v.checkHoldConsumers(q)
@@ -91,6 +101,9 @@ func Run(s definitions.Snapshot) []topology.Finding {
 	v.checkExits()
 	v.checkUnusedQueues()
 	v.checkFanouts()
+	v.checkCopies()
+	v.checkWildcards()
+	v.checkRetriesOverflow()
 	v.checkAlternates()
 	v.checkTransientExchanges()
 	v.checkShadowed()
@@ -102,6 +115,11 @@ func (v *vhost) report(rule topology.Rule, severity topology.Severity, object, e
 	v.findings = append(v.findings, topology.Finding{
 		Rule: rule, Severity: severity, Scope: v.VHost, Object: object, Related: related, Effect: effect, Fix: fix,
 	})
+}
+
+// reportHazard reports a hazard that the plan's checks have found.
+func (v *vhost) reportHazard(rule topology.Rule, object string, h topology.Finding) {
+	v.report(rule, topology.SeverityWarning, object, h.Problem(), h.Fix, h.Related...)
 }
 
 func (v *vhost) reportMisspellings(object string, misspellings []rmqtopology.Misspelling) {

@@ -29,6 +29,8 @@ const (
 	strict = quorum + " dead-letter-strategy=at-least-once overflow=reject-publish"
 	loop   = "queue pause message-ttl=500 dlx= key=work; queue work dlx= key=pause"
 
+	topicDLQ = "queue work dlx=amq.topic key=dead; queue work.dlq; bind amq.topic work.dlq dead"
+
 	fanout  = "queue a dlx=amq.fanout; queue b dlx=amq.fanout; queue a.dlq; queue b.dlq"
 	delayed = "exchange in x-delayed-message x-delayed-type=topic; queue work dlx=amq.topic; bind in work a.b; queue f"
 )
@@ -134,7 +136,10 @@ var cases = map[string]struct {
 		vhost: fanout + "; bind amq.fanout a.dlq a; bind amq.fanout b.dlq b",
 		want:  []string{`warning dead-letter-fanout:amq.fanout of 2 queues to every bound queue, such as "a.dlq" and "b.dlq"`},
 	},
-	"fanout without keys":   {vhost: fanout + "; bind amq.fanout a.dlq; bind amq.fanout b.dlq #"},
+	"fanout without keys": {
+		vhost: fanout + "; bind amq.fanout a.dlq; bind amq.fanout b.dlq #",
+		want:  []string{"warning duplicate-route:amq.fanout stored twice"},
+	},
 	"fanout into one queue": {vhost: fanout + "; bind amq.fanout a.dlq a; bind amq.fanout a.dlq b"},
 	"missing alternate exchange": {
 		vhost: "exchange a topic alternate-exchange=rest; exchange b topic; policy p ^b 0 alternate-exchange=rest",
@@ -148,6 +153,48 @@ var cases = map[string]struct {
 	"delayed exchange, unbound key": {
 		vhost: delayed + "; bind amq.topic f a.c",
 		want:  []string{`error dead-letter-unroutable:work key "a.b"`},
+	},
+
+	"two DLQs with one key": {
+		vhost: topicDLQ + "; queue ops.dlq; bind amq.topic ops.dlq dead",
+		want:  []string{"warning duplicate-route:amq.topic stored twice"},
+	},
+	"parked queue with the DLQ's key": {
+		vhost: topicDLQ + "; queue work.parked; bind amq.topic work.parked *",
+		want:  []string{"warning duplicate-route:amq.topic stored twice"},
+	},
+	"DLQ with the work queue's key": {
+		vhost: topicDLQ + "; bind amq.direct work new; bind amq.direct work.dlq new",
+		want:  []string{"warning duplicate-route:amq.direct Consumers get one copy"},
+	},
+	"two hold queues with one key": {
+		vhost: "queue work; queue wait.1 message-ttl=5 dlx= key=work; queue wait.2 message-ttl=9 dlx= key=work; " +
+			"bind amq.direct wait.1 k; bind amq.direct wait.2 k",
+		want: []string{"warning duplicate-route:amq.direct at least twice"},
+	},
+	"DLQ with an archive":  {vhost: topicDLQ + "; queue dlq.archive; bind amq.topic dlq.archive #"},
+	"DLQ with a recorder":  {vhost: topicDLQ + "; queue everything; bind amq.topic everything #"},
+	"DLQ with an alerter":  {vhost: topicDLQ + "; queue errors; bind amq.topic errors #", consumed: "errors"},
+	"DLQ of a second team": {vhost: topicDLQ + "; queue b dlx=amq.topic key=b; queue b.dlq; bind amq.topic b.dlq b"},
+	"events about failures": {
+		vhost: "queue payment; queue payment.failed; bind amq.topic payment pay.#; bind amq.topic payment.failed pay.failed",
+	},
+	"reply queue with a random name": {vhost: "queue amq.gen-Dl_7xq auto_delete=true"},
+
+	"pattern on a direct exchange": {
+		vhost: "queue a; queue b; bind amq.direct a order.*; bind amq.direct b #",
+		want:  []string{`warning wildcard-on-direct:amq.direct "order.*" as a pattern`},
+	},
+	"pattern as a literal key": {vhost: "queue work dlx=amq.direct key=#; queue f; bind amq.direct f #"},
+	"full work queue rejects retries": {
+		vhost: "queue work max-length=5 overflow=reject-publish; queue wait message-ttl=5 dlx= key=work",
+		want:  []string{`warning retries-overflow:work the retries from queue "wait" are lost`},
+	},
+	"full work queue delays retries": {
+		vhost: "queue work max-length=5 overflow=reject-publish; queue wait message-ttl=5 dlx= key=work" + strict,
+	},
+	"work queue with a generous limit": {
+		vhost: "queue work max-length=1000000 overflow=reject-publish; queue wait message-ttl=5 dlx= key=work",
 	},
 
 	"shadowed policy": {

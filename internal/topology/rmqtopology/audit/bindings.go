@@ -8,6 +8,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/judge"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
@@ -69,6 +70,22 @@ func (v *vhost) checkFanouts() {
 				"to every bound queue, such as %q and %q.",
 				e.Name, v.sourceCounts[e.Name], bindings[0].Destination, bindings[other].Destination),
 			"Dead-letter to a direct exchange with the same bindings.")
+	}
+}
+
+// checkWildcards finds direct exchanges that are bound with a pattern. It skips dead-letter exchanges, because
+// [vhost.checkRoute] knows their messages' keys, which may look like patterns.
+func (v *vhost) checkWildcards() {
+	isReported := map[string]bool{}
+	for _, b := range v.Bindings {
+		if isReported[b.Source] || v.sourceCounts[b.Source] > 0 {
+			continue
+		}
+
+		for _, h := range judge.Wildcard(b, v.routes.TypeOf(b.Source)) {
+			v.reportHazard(RuleWildcard, b.Source, h)
+			isReported[b.Source] = true
+		}
 	}
 }
 

@@ -85,7 +85,10 @@ func ids(s definitions.Snapshot) []string {
 // TestOwnVariants checks the rules about limits and bindings on two topics in one vhost, with each strategy.
 func TestOwnVariants(t *testing.T) {
 	t.Parallel()
-	rules := []topology.Rule{audit.RuleWorkDrops, audit.RuleRouteMissing, audit.RuleFanout, audit.RuleAlternate}
+	rules := []topology.Rule{
+		audit.RuleWorkDrops, audit.RuleRouteMissing, audit.RuleFanout, audit.RuleAlternate,
+		audit.RuleDuplicates, audit.RuleWildcard, audit.RuleRetriesOverflow,
+	}
 	for _, c := range []topology.Convention{
 		topology.Redeliver, topology.Shove, topology.AceMQ, topology.RabbitKit, topology.Queuey,
 	} {

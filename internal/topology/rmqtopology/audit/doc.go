@@ -6,8 +6,9 @@
 //	trace.go     the path of dead letters through hold queues
 //	routing.go   rules about dead-letter routes, hold queues and loops
 //	bindings.go  rules about exchanges and their bindings
+//	copies.go    the rule about bindings that duplicate messages
 //	limits.go    rules about limits and expiry
 //	policies.go  rules about policies
 //
-// Plan checks use the same functions of packages rmqtopology and routes for routes, delivery limits and policies.
+// Plan checks use the same functions of packages rmqtopology, routes and judge.
 package audit

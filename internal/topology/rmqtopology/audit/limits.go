@@ -2,12 +2,14 @@ package audit
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"strings"
 	"time"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/judge"
 )
 
 // deliveries converts the queue for the delivery limit checks that also run during a Terraform plan. It gives every
@@ -116,6 +118,34 @@ func (v *vhost) checkOverflow(q *queue) {
 		fmt.Sprintf("Dead-letter %s %s when it reaches its length limit of %s.", q, loss, limit),
 		"Remove the limit, or combine overflow reject-publish with at-least-once dead-lettering from quorum queues.",
 		source)
+}
+
+// checkRetriesOverflow finds the work and hold queues that reject retries while they are full. [vhost.checkOverflow]
+// covers dead-letter queues.
+func (v *vhost) checkRetriesOverflow() {
+	isReported := map[*queue]bool{}
+	for _, source := range v.queues {
+		for _, target := range source.targets {
+			if target.isDLQ || target.isTemporary() || target == source || isReported[target] {
+				continue
+			}
+
+			t := judge.Topic{Routes: v.routes, Settings: v.typedSettings}
+			if hazards := t.OverflowsBetween(source.withRole(), target.withRole()); len(hazards) > 0 {
+				v.reportHazard(RuleRetriesOverflow, target.Name, hazards[0])
+				isReported[target] = true
+			}
+		}
+	}
+}
+
+// typedSettings returns a queue's settings with its type, which a vhost's default may have decided.
+func (v *vhost) typedSettings(name string) topology.Arguments {
+	q := v.byName[name]
+	settings := topology.Arguments{}
+	maps.Copy(settings, q.settings)
+	settings[rmqtopology.ArgQueueType] = string(q.Type)
+	return settings
 }
 
 func (v *vhost) checkTemporary(q *queue) {

@@ -69,6 +69,18 @@ func (q *queue) capacity() rmqtopology.Capacity {
 	return rmqtopology.Queue{Type: q.Type, Arguments: q.settings}.Capacity(nil)
 }
 
+// withRole returns the queue with its inferred role.
+func (q *queue) withRole() rmqtopology.Queue {
+	role := topology.RoleWork
+	switch {
+	case q.isHold:
+		role = topology.RoleHold
+	case q.isDLQ:
+		role = topology.RoleDeadLetter
+	}
+	return rmqtopology.Queue{Role: role, Name: q.Name}
+}
+
 // isTemporary reports whether the queue lives only as long as a client uses it.
 func (q *queue) isTemporary() bool { return q.Exclusive || q.AutoDelete }
 

@@ -13,6 +13,8 @@ type Hints struct {
 	// Exit is true if the name has a word such as "error", which may mark a queue for final failures (the exit of a
 	// retry loop) but also occurs in the names of ordinary events.
 	Exit bool
+	// Observer is true if the name has a word such as "archive", which marks a queue that gets copies on purpose.
+	Observer bool
 	// Stem is the name without the words that state a role. "mail" and "mail-error" have the same stem.
 	Stem string
 }
@@ -26,14 +28,26 @@ var (
 	// exitWords also name ordinary events, as in "payment.failed". They need a work queue with the same stem.
 	exitWords   = []string{"error", "errors", "failed", "failure", "failures", "parking", "expired"}
 	fillerWords = []string{"q", "queue", "work", "main", "letter", "letters", "lot"}
+
+	observerWords = []string{
+		"alert", "alerts", "archive", "audit", "backup", "copy", "log", "logs", "monitor", "monitoring", "tap",
+	}
 )
+
+// IsServerNamed reports whether RabbitMQ has chosen a queue's name, as for a client's reply queue.
+func IsServerNamed(name string) bool { return strings.HasPrefix(name, "amq.gen-") }
 
 // HintsOf reads a queue's name.
 func HintsOf(name string) Hints {
+	if IsServerNamed(name) { // its letters are random
+		return Hints{Stem: name}
+	}
+
 	var hints Hints
 	var stem []string
 	for _, w := range wordPattern.FindAllString(name, -1) {
 		w = strings.ToLower(w)
+		hints.Observer = hints.Observer || slices.Contains(observerWords, w)
 		switch {
 		case slices.Contains(holdWords, w):
 			hints.Hold = true

@@ -118,22 +118,29 @@ func (t Topic) culprits(
 	return toWork
 }
 
-func (t Topic) copyHazard(b rmqtopology.Binding, p routes.Probe, receivers []rmqtopology.Queue) topology.Finding {
-	var names []string
+// CopyEffect says what happens to a message that reaches several queues of one topic.
+func CopyEffect(receivers ...rmqtopology.Queue) string {
 	deliveries := 0
 	for _, q := range receivers {
-		names = append(names, q.Name)
 		if delivers(q) {
 			deliveries++
 		}
 	}
 
-	result := "Consumers get each copy, so they handle the message at least twice"
 	switch deliveries {
 	case 0:
-		result = "It is stored twice as a failed message"
+		return "It is stored twice as a failed message."
 	case 1:
-		result = "Consumers get one copy, and another is stored as a failed message"
+		return "Consumers get one copy, and another is stored as a failed message."
+	default:
+		return "Consumers get each copy, so they handle the message at least twice."
+	}
+}
+
+func (t Topic) copyHazard(b rmqtopology.Binding, p routes.Probe, receivers []rmqtopology.Queue) topology.Finding {
+	var names []string
+	for _, q := range receivers {
+		names = append(names, q.Name)
 	}
 
 	return topology.Finding{
@@ -142,7 +149,7 @@ func (t Topic) copyHazard(b rmqtopology.Binding, p routes.Probe, receivers []rmq
 		Setting: b.Source + "=" + b.RoutingKey,
 		Title:   "A binding duplicates messages: " + b.Describe(),
 		Object:  b.Destination,
-		Effect:  fmt.Sprintf("The binding %s duplicates messages. %s.", b.Describe(), result),
+		Effect:  fmt.Sprintf("The binding %s duplicates messages. %s", b.Describe(), CopyEffect(receivers...)),
 		Cause: fmt.Sprintf("In vhost %q exchange %q routes the key %q to the queues %s.",
 			t.VHost, p.Exchange, p.Message.Key, topology.QuotedList(names)),
 		Fix: "Remove the binding, or narrow its key.",

@@ -50,23 +50,27 @@ func queueOf(name string, settings topology.Arguments) rmqtopology.Queue {
 // keep what they reject.
 func (t Topic) Overflows() (hazards []topology.Finding) {
 	for _, source := range t.Objects.Queues {
-		settings := t.Settings(source.Name)
-		route, hasRoute := routes.RouteOf(settings)
-		if !hasRoute || !DeadLettersAtMostOnce(settings) {
+		route, hasRoute := routes.RouteOf(t.Settings(source.Name))
+		if !hasRoute {
 			continue
 		}
 
 		reached := t.Routes.DeadLetters(source.Name, route)
 		for _, target := range t.Objects.Queues {
 			if slices.Contains(reached.Certain, target.Name) || slices.Contains(reached.Possible, target.Name) {
-				hazards = append(hazards, t.overflows(source, target)...)
+				hazards = append(hazards, t.OverflowsBetween(source, target)...)
 			}
 		}
 	}
 	return hazards
 }
 
-func (t Topic) overflows(source, target rmqtopology.Queue) (hazards []topology.Finding) {
+// OverflowsBetween is [Topic.Overflows] for a source that is known to dead-letter to the target.
+func (t Topic) OverflowsBetween(source, target rmqtopology.Queue) (hazards []topology.Finding) {
+	if !DeadLettersAtMostOnce(t.Settings(source.Name)) {
+		return nil
+	}
+
 	lost := "dead letters"
 	if source.Role == topology.RoleHold {
 		lost = "retries"

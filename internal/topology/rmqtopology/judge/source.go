@@ -13,14 +13,18 @@ func Source(version string, b rmqtopology.Binding, live rmqtopology.ExchangeProp
 	if !live.Durable {
 		hazards = TransientExchange(version, b.Source)
 	}
+	return append(hazards, Wildcard(b, live.Type)...)
+}
 
+// Wildcard judges a binding whose key may be a pattern, given the type of its exchange.
+func Wildcard(b rmqtopology.Binding, exchangeType string) []topology.Finding {
 	words := rmqtopology.SplitWords(b.RoutingKey)
 	isPattern := slices.Contains(words, "*") || slices.Contains(words, "#")
-	if live.Type != "direct" || !isPattern {
-		return hazards
+	if exchangeType != "direct" || !isPattern {
+		return nil
 	}
 
-	return append(hazards, topology.Finding{
+	return []topology.Finding{{
 		Rule:  RuleWildcard,
 		Key:   b.Source,
 		Title: fmt.Sprintf("Exchange %q has no wildcards", b.Source),
@@ -28,7 +32,7 @@ func Source(version string, b rmqtopology.Binding, live rmqtopology.ExchangeProp
 		Effect: fmt.Sprintf("Messages that match the key %q as a pattern do not reach %q.", b.RoutingKey, b.Destination),
 		Cause:  fmt.Sprintf("Exchange %q is direct, so a binding routes only that exact key.", b.Source),
 		Fix:    "Recreate the exchange with the type topic, or bind each key.",
-	})
+	}}
 }
 
 // TransientExchange judges an exchange that is not durable, and to which a topic is bound.
