@@ -65,7 +65,24 @@ func (t discoveredTopic) Purge(ctx context.Context, role topology.Role, o PurgeO
 	return t.Topic.Purge(ctx, role, o)
 }
 
+// Move adds a note to a replay whose messages another queue has too.
 func (t discoveredTopic) Move(ctx context.Context, role topology.Role, o MoveOptions) (MoveResult, error) {
+	result, err := t.move(ctx, role, o)
+
+	router := t.m.Discovery.Router
+	source, sourceErr := FailedQueue(t.m, role)
+	if !o.Replay || result.Moved == 0 || router == nil || sourceErr != nil {
+		return result, err
+	}
+
+	if other := router.CopiedTo(source.Name); other != "" {
+		result.Notes = append(result.Notes, fmt.Sprintf("queue %q receives copies of messages in queue %q, so a replay "+
+			"of both repeats them. Run redeliver audit to see the binding.", other, source.Name))
+	}
+	return result, err
+}
+
+func (t discoveredTopic) move(ctx context.Context, role topology.Role, o MoveOptions) (MoveResult, error) {
 	d := t.m.Discovery
 	if role == RoleWaiting {
 		if o.DeadLetter {

@@ -38,6 +38,8 @@ type Router interface {
 	// Dedicated reports whether a queue belongs to a single topic. Messages in it that do not record where they failed
 	// are then attributed to that topic.
 	Dedicated(queue string) bool
+	// CopiedTo names another dead-letter or parked queue that receives the same messages as this one, or is "".
+	CopiedTo(queue string) string
 }
 
 // TopicOf returns the discovered topic that has this work queue, or else m.

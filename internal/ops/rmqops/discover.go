@@ -26,5 +26,7 @@ func (b *Broker) Discover(ctx context.Context, vhost string) (ops.Discovered, er
 	if err != nil {
 		return ops.Discovered{}, err
 	}
-	return ops.Discovered{Location: fmt.Sprintf("vhost %q", vhost), Manifests: rmqdiscover.Manifests(snapshot)}, nil
+
+	topics, replyQueues := rmqdiscover.SplitReplyQueues(rmqdiscover.Manifests(snapshot))
+	return ops.Discovered{Location: fmt.Sprintf("vhost %q", vhost), Manifests: topics, Unlisted: replyQueues}, nil
 }

@@ -32,7 +32,8 @@ func Manifests(s definitions.Snapshot) []topology.Manifest {
 	for i := range topics {
 		f.finish(&topics[i])
 	}
-	all, r := topology.WithStandaloneQueues(topics, f.custom.Names, f.standaloneManifest), newRouter(f.custom, topics)
+	all := topology.WithStandaloneQueues(topics, f.custom.Names, f.standaloneManifest)
+	r := newRouter(s, f.custom, topics)
 	for _, m := range all {
 		m.Discovery.Router = r
 	}
@@ -54,7 +55,7 @@ func (f *finder) conventionTopics() []topology.Manifest {
 	var topics []topology.Manifest
 	for _, t := range f.Topics(topology.Conventions(), "", func(t Topic) bool {
 		fits, drift := f.Fit(t, f.custom)
-		return t.WorkQueue && (fits || drift != "")
+		return t.WorkQueue && (fits || drift != "") && !f.hasOwnDeadLetterKey(t)
 	}) {
 		m, err := t.Spec.Manifest()
 		if err != nil {
@@ -72,6 +73,18 @@ func (f *finder) conventionTopics() []topology.Manifest {
 		topics = append(topics, m)
 	}
 	return topics
+}
+
+// hasOwnDeadLetterKey reports whether a topic's dead-letter routing key is no queue's name, but routes to a queue. A
+// convention would take the key for the name of a missing queue.
+func (f *finder) hasOwnDeadLetterKey(t Topic) bool {
+	key := t.Spec.DeadLetterQueue
+	if _, isQueue := f.queues[key]; isQueue || key == t.DeadLetterQueueName() {
+		return false
+	}
+
+	route, hasRoute := f.custom.Route(t.WorkQueueName())
+	return hasRoute && !f.custom.Routes().DeadLetters(t.WorkQueueName(), route).IsEmpty()
 }
 
 // addOmittedHolds gives a topic the hold queues that an import leaves out. Its consumers still send retries to them.

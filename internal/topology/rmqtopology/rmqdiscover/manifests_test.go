@@ -131,3 +131,18 @@ func BenchmarkManifests(b *testing.B) {
 		})
 	}
 }
+
+func TestRoutingKeyIsNoMissingQueue(t *testing.T) {
+	t.Parallel()
+	s := vhost(t, 1)
+	work := slices.IndexFunc(s.Queues, func(q definitions.Queue) bool { return q.Name == "topic0000" })
+	arguments := s.Queues[work].Arguments
+	arguments[rmqtopology.ArgDeadLetterKey] = "failed"
+	s.Bindings = append(s.Bindings, rmqtopology.Binding{
+		Source: fmt.Sprint(arguments[rmqtopology.ArgDeadLetterExchange]), Destination: "topic0000-dlq", RoutingKey: "failed",
+	})
+
+	if got := rmqdiscover.Manifests(s)[0].DeadLetter; got == nil || got.Name != "topic0000-dlq" {
+		t.Errorf("got the dead-letter queue %+v", got)
+	}
+}

@@ -2,9 +2,12 @@ package rmqdiscover
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/adopt"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/audit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/definitions"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology/routes"
 )
 
@@ -13,10 +16,14 @@ type router struct {
 	vhost *adopt.VHost
 	// isDedicated maps each dead-letter and parked queue to whether it belongs to a single topic.
 	isDedicated map[string]bool
+	// copies is computed on demand, because only a replay needs it.
+	copies func() map[string]string
 }
 
-func newRouter(vhost *adopt.VHost, topics []topology.Manifest) *router {
+func newRouter(s definitions.Snapshot, vhost *adopt.VHost, topics []topology.Manifest) *router {
 	r := &router{vhost: vhost, isDedicated: map[string]bool{}}
+	r.copies = sync.OnceValue(func() map[string]string { return audit.FailureCopies(s) })
+
 	for _, m := range topics {
 		for _, q := range m.FailureTargets() {
 			_, isShared := r.isDedicated[q.Name]
@@ -29,6 +36,8 @@ func newRouter(vhost *adopt.VHost, topics []topology.Manifest) *router {
 }
 
 func (r *router) Dedicated(queue string) bool { return r.isDedicated[queue] }
+
+func (r *router) CopiedTo(queue string) string { return r.copies()[queue] }
 
 func (r *router) Receivers(route topology.Route) []string {
 	reached := r.vhost.Routes().Publish(route.Exchange, routes.Message{Key: route.RoutingKey, AnyHeaders: true})
