@@ -156,7 +156,7 @@ func decodePlan(raw []byte) (planFile, error) {
 	return plan, nil
 }
 
-// A real plan reaches the limit on its size before these limits.
+// An ordinary plan reaches the limit on its size before these limits.
 const (
 	maxItems = 2_000_000
 	maxKeys  = 8_000_000

@@ -203,8 +203,9 @@ func TestStatusNamesTheMissingPart(t *testing.T) {
 	expect := func(messages int64, want string) {
 		t.Helper()
 		s := o.status()
-		if s.Messages(topology.RoleWork) != messages || !strings.Contains(fmt.Sprint(s.NeedsAttention), want) {
-			t.Errorf("got %d messages and %q, want %d and %q", s.Messages(topology.RoleWork), s.NeedsAttention, messages, want)
+		got := s.Messages(topology.RoleWork)
+		if got != messages || !strings.Contains(fmt.Sprint(s.NeedsAttention), want) {
+			t.Errorf("got %d messages and %q, want %d and %q", got, s.NeedsAttention, messages, want)
 		}
 		if _, err := s.Backlog(); err == nil {
 			t.Errorf("%s, but the backlog is known", want)

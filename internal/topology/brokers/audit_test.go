@@ -94,7 +94,7 @@ func TestAuditFindsEveryHazardOfThePlan(t *testing.T) {
 			}
 			for _, rule := range c.rules {
 				if !slices.Contains(lists.audit, rule) {
-					t.Errorf("%s: the plan finds %s, but the audit lacks the rule %s: add it, or state the reason in coverages",
+					t.Errorf("%s: the plan finds %s, but the audit lacks %s: add it, or give a reason in coverages",
 						broker, hazard.Name, rule)
 				}
 			}

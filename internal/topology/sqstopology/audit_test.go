@@ -33,8 +33,10 @@ func TestAudit(t *testing.T) {
 			sqstopology.Attributes{sqstopology.AttrRedriveAllowPolicy: `{"redrivePermission":"denyAll"}`},
 			[]topology.Rule{sqstopology.RuleRedriveDenied},
 		},
-		"shorter retention":    {source, hour, []topology.Rule{sqstopology.RuleRetentionShorter}},
-		"FIFO":                 {sqstopology.Attributes{sqstopology.AttrRedrivePolicy: redrive, sqstopology.AttrFIFO: "true"}, hour, nil},
+		"shorter retention": {source, hour, []topology.Rule{sqstopology.RuleRetentionShorter}},
+		"FIFO": {
+			sqstopology.Attributes{sqstopology.AttrRedrivePolicy: redrive, sqstopology.AttrFIFO: "true"}, hour, nil,
+		},
 		"smaller messages":     {source, sized("1024"), []topology.Rule{"dlq-message-size"}},
 		"the old default size": {withLargestSize, sized("262144"), nil},
 		"target redrives": {

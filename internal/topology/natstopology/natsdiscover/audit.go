@@ -47,8 +47,8 @@ func (a Account) Notes() []string {
 		return nil
 	}
 
-	return []string{"A stream with one replica loses its messages with its server's disk. New streams get up to three. " +
-		"Set replicas on " + topology.QuotedList(unreplicated) + "."}
+	return []string{"A stream with one replica loses its messages with its server's disk. " +
+		"New streams get up to three. Set replicas on " + topology.QuotedList(unreplicated) + "."}
 }
 
 // queue describes the stream to the plan's judge, as one whose configuration is not known.
@@ -110,8 +110,8 @@ func (a Account) auditQueues() (findings []topology.Finding) {
 		}
 
 		if t.DeadLetterQueue != "" && t.ParkedQueue != "" {
-			between := natstopology.CopyHazards([]natstopology.LiveQueue{queues[t.DeadLetterQueue], queues[t.ParkedQueue]})
-			copies[t.ParkedQueue] = append(copies[t.ParkedQueue], between...)
+			both := []natstopology.LiveQueue{queues[t.DeadLetterQueue], queues[t.ParkedQueue]}
+			copies[t.ParkedQueue] = append(copies[t.ParkedQueue], natstopology.CopyHazards(both)...)
 		}
 	}
 
@@ -120,7 +120,8 @@ func (a Account) auditQueues() (findings []topology.Finding) {
 			continue
 		}
 
-		hazards := hazardsOf(queues[s.Name], natstopology.RuleSetting, natstopology.RulePermanent, natstopology.RuleLimit)
+		q := queues[s.Name]
+		hazards := hazardsOf(q, natstopology.RuleSetting, natstopology.RulePermanent, natstopology.RuleLimit)
 		findings = append(findings, topology.AuditFindings(s.Name, append(hazards, copies[s.Name]...)...)...)
 	}
 	return findings
@@ -141,7 +142,8 @@ func (a Account) auditUnread() []topology.Finding {
 		keepsMessages := s.Settings[natstopology.Retention] != natstopology.RetentionInterest
 
 		f.Object = s.Name
-		f.Add(s.AllConsumers == 0 && hasFailureQueue && keepsMessages, natstopology.RuleNoConsumer, topology.SeverityWarning,
+		f.Add(s.AllConsumers == 0 && hasFailureQueue && keepsMessages,
+			natstopology.RuleNoConsumer, topology.SeverityWarning,
 			fmt.Sprintf("Stream %q delivers no messages. It has a queue for failed messages, but no consumer.", s.Name),
 			"Create the consumer, for example with terraform apply.")
 	}

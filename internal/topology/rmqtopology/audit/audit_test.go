@@ -177,7 +177,8 @@ var cases = map[string]struct {
 	"DLQ with an alerter":  {vhost: topicDLQ + "; queue errors; bind amq.topic errors #", consumed: "errors"},
 	"DLQ of a second team": {vhost: topicDLQ + "; queue b dlx=amq.topic key=b; queue b.dlq; bind amq.topic b.dlq b"},
 	"events about failures": {
-		vhost: "queue payment; queue payment.failed; bind amq.topic payment pay.#; bind amq.topic payment.failed pay.failed",
+		vhost: "queue payment; queue payment.failed; bind amq.topic payment pay.#; " +
+			"bind amq.topic payment.failed pay.failed",
 	},
 	"reply queue with a random name": {vhost: "queue amq.gen-Dl_7xq auto_delete=true"},
 

@@ -139,7 +139,8 @@ func TestRoutingKeyIsNoMissingQueue(t *testing.T) {
 	arguments := s.Queues[work].Arguments
 	arguments[rmqtopology.ArgDeadLetterKey] = "failed"
 	s.Bindings = append(s.Bindings, rmqtopology.Binding{
-		Source: fmt.Sprint(arguments[rmqtopology.ArgDeadLetterExchange]), Destination: "topic0000-dlq", RoutingKey: "failed",
+		Source:      fmt.Sprint(arguments[rmqtopology.ArgDeadLetterExchange]),
+		Destination: "topic0000-dlq", RoutingKey: "failed",
 	})
 
 	if got := rmqdiscover.Manifests(s)[0].DeadLetter; got == nil || got.Name != "topic0000-dlq" {
