@@ -11,8 +11,8 @@ import (
 // of connections.
 var errCrowded = errors.New("the broker limits connections")
 
-// dialAmongOthers returns a dial that calls stop if a connection limit meets the run before its scan. The run must not go
-// on without that connection, because its checks would then find risks that a run on its own does not have.
+// dialAmongOthers returns a dial that calls stop if a connection limit meets the run before its scan. The run must not
+// go on without that connection, because its checks would then find risks that a run on its own does not have.
 func (m *mover) dialAmongOthers(dial Dial, stop context.CancelCauseFunc) Dial {
 	if m.visit.IsAlone() {
 		return dial
