@@ -70,6 +70,7 @@ func newVHost(s definitions.Snapshot, includesUnmanageable bool) *VHost {
 		}
 	}
 	v.Names = slices.DeleteFunc(slices.Sorted(maps.Keys(v.queues)), func(name string) bool { return v.Unmanageable(name) != "" })
+	v.discountEventNames(v.Names)
 	v.findHoldQueues(v.Names)
 	v.findFailureQueues(v.Names)
 	return v

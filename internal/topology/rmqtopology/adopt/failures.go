@@ -23,6 +23,30 @@ type failureQueues struct {
 // "dlq") or weakly (the hint Exit, as for "error").
 func (v *VHost) hasFailureName(name string) bool { return v.hints[name].Failure || v.hints[name].Exit }
 
+// discountEventNames removes the hint Exit from work queues that are named after an event, such as "payment.failed".
+// Only hold queues route to such a queue. It has a dead-letter route of its own, or a hold queue is named after it.
+func (v *VHost) discountEventNames(names []string) {
+	isRetried := map[string]bool{}
+	getsFailures := map[string]bool{}
+	for _, source := range names {
+		for _, target := range v.deadLetterTargets(source) {
+			_, hasRoute := v.Route(target)
+			if !v.hints[source].Hold {
+				getsFailures[target] = true
+			} else if hasRoute || strings.Contains(source, target) {
+				isRetried[target] = true
+			}
+		}
+	}
+
+	for name := range isRetried {
+		if hints := v.hints[name]; !getsFailures[name] {
+			hints.Exit = false
+			v.hints[name] = hints
+		}
+	}
+}
+
 // findFailureQueues finds the dead-letter and parked queues of the named queues, and assigns their roles. It follows
 // dead-letter routes first, and then compares stems. A stem is a name without its role words: "mail" for "mail-error".
 func (v *VHost) findFailureQueues(names []string) {

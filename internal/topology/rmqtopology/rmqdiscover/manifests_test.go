@@ -44,7 +44,24 @@ func TestManifests(t *testing.T) {
 		"consumed target": {queues{consumed, queue("later", "jobs", 5000)}, "jobs; later"},
 		"cycle":           {queues{queue("a", "b", 0), queue("b", "a", 0)}, "a; b"},
 		"stream":          {queues{{Name: "log", Type: "stream", Arguments: topology.Arguments{}}}, "log"},
-		"server-named":    {queues{queue("amq.gen-x", "", 0)}, "amq.gen-x"},
+		"named after an event": {
+			queues{queue("pay.failed", "pay.failed.dlq", 0), queue("pay.failed.dlq", "", 0), queue("wait", "pay.failed", 5000)},
+			"pay.failed wait pay.failed.dlq",
+		},
+		"an event without dead letters": {
+			queues{queue("error-reports", "", 0), queue("error-reports.retry", "error-reports", 5000)},
+			"error-reports error-reports.retry",
+		},
+		"an event in a loop": {
+			queues{queue("pay.failed", "pay.failed.retry", 0), queue("pay.failed.retry", "pay.failed", 5000)},
+			"pay.failed pay.failed.retry",
+		},
+		"errors after a wait": {queues{queue("a.retry", "a.error", 5000), queue("a.error", "", 0)}, "a.retry a.error"},
+		"errors in two stages": {
+			queues{queue("a", "a.error", 0), queue("a.error", "a.error.dlq", 0), queue("a.error.dlq", "", 0)},
+			"a a.error; - a.error.dlq",
+		},
+		"server-named": {queues{queue("amq.gen-x", "", 0)}, "amq.gen-x"},
 	} {
 		var got []string
 		manifests := rmqdiscover.Manifests(definitions.Snapshot{VHost: "/", Queues: tc.queues})
