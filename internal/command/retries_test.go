@@ -1,6 +1,7 @@
 package command_test
 
 import (
+	"encoding/json"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -19,6 +20,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/nats/natsadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/redis/redisadmin"
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
+	"github.com/redeliver/terraform-provider-redeliver/internal/retrying"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/kafkatest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/natstest"
@@ -310,6 +312,12 @@ func TestRetriesOnRedis(t *testing.T) {
 	in := startIncident(b)
 	b.run("status", "orders.json").says("retrying or delayed: 5\n", "redeliver retries summary orders.json")
 	b.run("retries", "summary", "orders", "--redis").exits(0).says("5 messages", "only the consumers know")
+
+	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(retrying.Report{Time: time.Now()})
+	}))
+	defer other.Close()
+	b.run("retries", "summary", "orders.json", "--replica", other.URL).says("no instance knows the errors of 5 messages")
 
 	b.env = append(b.env, redisadmin.EnvName("url")+"="+server.URLForRole(t, m, topology.AccessOperator))
 	rule := redistopology.RetryRule(m.WorkQueue.Redis.Stream)

@@ -59,9 +59,10 @@ const noAnswer = "the broker does not answer (check that it is running and can b
 var timeoutWords = strings.NewReplacer(
 	context.DeadlineExceeded.Error(), noAnswer,
 	os.ErrDeadlineExceeded.Error(), noAnswer,
+	"\n", "; ", // a timeout also fails the cleanup, and errors.Join gives each error a line
 )
 
-// ExplainTimeout rewords the error of a request to the broker that has timed out, and returns other errors unchanged.
+// ExplainTimeout rewords the error of a request to the broker that has timed out, and puts joined errors on one line.
 // It goes by the text, because some clients keep only that.
 func ExplainTimeout(err error) error {
 	if err == nil {

@@ -178,7 +178,8 @@ func (s *retryScan[M]) allNotes(r transfer.Report) []string {
 func (s *retryScan[M]) runStored(
 	ctx context.Context, to transfer.Target, o MoveOptions, isPeek bool,
 ) (total transfer.Report, err error) {
-	hasLimit, notRetries := o.Limit > 0, 0
+	hasLimit := o.Limit > 0
+	var notRetries, withoutError int
 	for _, source := range slices.Backward(s.Retries.Queues) {
 		if hasLimit && o.Limit <= 0 {
 			break
@@ -197,6 +198,9 @@ func (s *retryScan[M]) runStored(
 				left++
 				return false
 			}
+			if msg.lacksError() {
+				withoutError++
+			}
 			return true
 		}
 		if o.Progress != nil {
@@ -214,6 +218,9 @@ func (s *retryScan[M]) runStored(
 			MessageCount(notRetries)))
 	}
 	switch {
+	case len(s.Addresses) > 0 && withoutError > 0 && s.withheld == 0:
+		s.notes = append(s.notes, fmt.Sprintf("no instance knows the errors of %s: check that the addresses cover every "+
+			"instance. An instance forgets its errors when it stops.", MessageCount(withoutError)))
 	case len(s.Addresses) > 0:
 	case s.needsReplicas:
 		s.notes = append(s.notes, "retries that wait in a consumer are left out: "+passReplicas+".")

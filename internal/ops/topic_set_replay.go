@@ -3,6 +3,7 @@ package ops
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -258,6 +259,9 @@ func (r *setReplay) replayQueue(ctx context.Context, q *setQueue, progress SetPr
 
 		start := time.Now()
 		result, err := r.replayTurn(ctx, q, t, progress)
+		if ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) && result.Failed+result.Doubtful == 0 {
+			err = nil // the replay as a whole reports the interruption, and the topic has not failed
+		}
 		c.addReplay(result, err)
 		results = append(results, turnResult{c, result})
 
@@ -330,4 +334,7 @@ func (r *SetReport) addTotals(c TopicCount, result MoveResult) {
 	for _, f := range result.Failures {
 		r.note(c, fmt.Sprintf("%s, such as %q: %v", MessageCount(f.Count), f.MessageID, f.Err))
 	}
+	r.noteCount(c, result.Doubtful, func(sum int) string {
+		return "unconfirmed in all: " + MessageCount(sum) + ", which may have arrived. Another replay can repeat them."
+	})
 }

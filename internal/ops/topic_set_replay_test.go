@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
 	"strings"
 	"testing"
@@ -51,6 +52,44 @@ func TestASelectionHasALimit(t *testing.T) {
 		if !errors.Is(err, c.err) || err == nil && selection.Selected != cmp.Or(c.limit, c.length) {
 			t.Errorf("%s: %d selected, %v", name, selection.Selected, err)
 		}
+	}
+}
+
+// interruptedQueue is a topic whose replay a user stops.
+type interruptedQueue struct {
+	longQueue
+	stop context.CancelCauseFunc
+}
+
+func (q interruptedQueue) Move(ctx context.Context, _ topology.Role, _ MoveOptions) (MoveResult, error) {
+	q.stop(errors.New("Ctrl-C"))
+	return MoveResult{Moved: 1}, fmt.Errorf("interrupted: %w", context.Cause(ctx))
+}
+
+func TestAnInterruptionFailsNoTopic(t *testing.T) {
+	t.Parallel()
+	ctx, stop := context.WithCancelCause(t.Context())
+	defer stop(nil)
+
+	m := topology.Manifest{WorkQueue: topology.ManifestQueue{Name: "orders"}, DeadLetter: &topology.ManifestTarget{}}
+	open := func(context.Context, topology.Manifest) (Topic, error) {
+		return interruptedQueue{longQueue{length: 3}, stop}, nil
+	}
+	set, err := NewTopicSet(open, topology.RoleDeadLetter, []topology.Manifest{m})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	progress := func(string, int) func(transfer.Report) { return func(transfer.Report) {} }
+	selection, err := set.Select(ctx, nil, 0, progress)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	unlogged := func(topic Topic, _ topology.Manifest, _ string) Topic { return topic }
+	report, err := selection.Replay(ctx, SetReplayOptions{Progress: progress, Logged: unlogged})
+	if err == nil || report.Moved != 1 || report.TopicsError() != nil {
+		t.Errorf("got %+v, %v", report.Topics, err)
 	}
 }
 

@@ -235,7 +235,7 @@ func (lnk *link) expire(results []publishResult, now time.Time) []publishResult 
 		case confirm != nil && isDone(confirm):
 			continue // collect is about to report the result
 		}
-		results = pending.finish(results, fmt.Errorf("%w within %s", ErrUnconfirmed, limit.Round(time.Second)))
+		results = pending.finish(results, fmt.Errorf("%w (waited %s)", ErrUnconfirmed, limit.Round(time.Second)))
 	}
 	return results
 }
