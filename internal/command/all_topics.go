@@ -34,9 +34,8 @@ var oneQueueFlags = []string{
 }
 
 // addAllTopics adds --all-topics to a command for one queue. With that flag, run takes the place of the command.
-func addAllTopics(cmd *cobra.Command, help string, run func(args []string) error) {
+func addAllTopics(cmd *cobra.Command, run func(args []string) error) {
 	isSet := cmd.Flags().Bool("all-topics", false, "cover every topic of the manifests, or of the vhost or broker")
-	cmd.Long += "\n" + help
 
 	checkArgs := cmd.Args
 	cmd.Args = func(cmd *cobra.Command, args []string) error {

@@ -34,16 +34,16 @@ the message:
     Redeliver-Outcome: WORD   The header overrides the status: retry, defer, reject or park.
     Retry-After: SECONDS      The header sets the delay of a retry or deferral.
 
-An application may copy the request's Redeliver-Request-Id header into its answers. From then on, a
+SIGTERM or Ctrl-C stops the command after the open requests, with exit code 0. Any other end has
+exit code 2. Logs go to stderr, as JSON lines with --output json.`
+
+const consumeDetails = `An application may copy the request's Redeliver-Request-Id header into its answers. From then on, a
 2xx without it is a failure. A 2xx that is a whole HTML document needs that header from the start,
 so a login page acknowledges nothing.
 
 While the application is down or not ready, messages wait and keep their attempts. A request that
 loses its connection is resent once, with no other request open. Only a second failure uses up an
-attempt.
-
-SIGTERM or Ctrl-C stops the command after the open requests, with exit code 0. Any other end has
-exit code 2. Logs go to stderr, as JSON lines with --output json.`
+attempt.`
 
 func (a *app) consumeCommand() *cobra.Command {
 	cfg := sidecar.Config{
@@ -126,6 +126,10 @@ func (a *app) consumeCommand() *cobra.Command {
 	f.String("action-token-file", "",
 		"`file` with the token that lets operators pause, and list and end retries (or set REDELIVER_ACTION_TOKEN)")
 	_ = cmd.MarkFlagRequired("url") // the flag is defined above
+
+	addDetails(cmd, consumeDetails)
+	groupFlags(cmd, "Common flags", "url", "ready-url", "timeout", "workers", "listen", "action-token-file", "reject-on")
+	groupFlags(cmd, "Flags for the load", "rate", "key-header", "workers-per-key", "no-prefetch")
 	return a.addConnectionFlags(cmd)
 }
 

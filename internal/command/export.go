@@ -62,7 +62,7 @@ With --format csv, or if FILE ends in .csv, export writes a table for a spreadsh
 could become a formula or lose digits starts with an apostrophe. Bodies are decoded as in inspect,
 and cells end after 32,000 bytes. CSV is no backup: import and purge --exported reject it.
 
-` + scanHelp + "\n\n" + filterHelp,
+` + scanHelp,
 		Example: fmt.Sprintf("  redeliver %[1]s export orders backup.jsonl\n"+
 			"  redeliver %[1]s purge orders --exported backup.jsonl\n"+
 			"  redeliver %[1]s export orders failed.csv --newer-than 1d\n"+
@@ -108,6 +108,7 @@ and cells end after 32,000 bytes. CSV is no backup: import and purge --exported 
 	}
 	f.add(a, cmd)
 	cmd.Flags().StringVar(&format, "format", ops.FormatJSONL, "`FORMAT` of the file: jsonl or csv")
+	groupFlags(cmd, "Common flags", "format", "limit")
 	return cmd
 }
 

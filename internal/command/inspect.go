@@ -35,19 +35,12 @@ it failed, the number of attempts, the headers and the body. A gzip body is show
 1 MiB. Long output waits in a private temporary file until the scan ends.
 
 RabbitMQ and Amazon SQS have no peek operation, so inspect receives the messages and then requeues
-them. Other consumers cannot receive them in the meantime. On Amazon SQS, they stay invisible for up
-to five minutes if the command is killed. Notes below the result report side effects, such as a
-higher delivery count or a changed order. On NATS, Redis and Kafka, inspect has no side effects. On
-Kafka, it joins no group, and shows the committed records that are not marked as done.
-
-On RabbitMQ, inspect needs the management API to check the delivery limit. A message that has used
-half of a low limit is copied to the back of the queue, and then acked. That needs write permission
-on amq.default.
+them. Other consumers cannot receive them in the meantime. Notes below the result report side
+effects, such as a higher delivery count or a changed order. On NATS, Redis and Kafka, inspect has
+no side effects.
 
 Inspect refuses to run if it could lose a message, unless you pass --accept-loss. It then reports
-any loss, and the exit code is 1. It is also 1 if --limit 0 could not scan all waiting messages.
-
-` + filterHelp,
+any loss, and the exit code is 1. It is also 1 if --limit 0 could not scan all waiting messages.`,
 		Example: fmt.Sprintf("  redeliver %[1]s inspect orders.json\n"+
 			"  redeliver %[1]s inspect orders.json --reason delivery_limit --older-than 1h --full\n"+
 			"  redeliver %[1]s inspect orders.json \\\n"+
@@ -91,6 +84,7 @@ any loss, and the exit code is 1. It is also 1 if --limit 0 could not scan all w
 	addAcceptLoss(cmd, &f.o.AcceptLoss)
 	addOtherTopics(cmd, &f.o.OtherTopics)
 	a.addFilterFlags(cmd, &f.filters, &f.o.Filter)
+	groupFlags(cmd, "Common flags", "limit", "full")
 	return cmd
 }
 

@@ -140,10 +140,14 @@ func TestHelp(t *testing.T) {
 	b := offline(t)
 	var walk func(*cobra.Command)
 	walk = func(cmd *cobra.Command) {
+		help := b.run(append(strings.Fields(cmd.CommandPath())[1:], "--help")...).exits(0)
+		if lines := strings.Count(help.out, "\n"); lines > 80 {
+			t.Errorf("the help of %s has %d lines, which do not fit two screens", cmd.CommandPath(), lines)
+		}
 		if cmd.IsAdditionalHelpTopicCommand() {
 			return
 		}
-		b.run(append(strings.Fields(cmd.CommandPath())[1:], "--help")...).exits(0).says("Usage:", "Examples:\n")
+		help.says("Usage:", "Examples:\n")
 		if !strings.Contains(cmd.Example, cmd.CommandPath()) {
 			t.Errorf("%s has no example of itself: %q", cmd.CommandPath(), cmd.Example)
 		}

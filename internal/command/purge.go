@@ -54,22 +54,7 @@ The exit code is 1 if the broker did not deliver some messages, or dropped some.
 With --exported, it deletes only the messages that are in that file, as export wrote it. Use it to
 delete what you have backed up, and nothing that has arrived since.
 
-Messages that arrive during the scan can be hard to tell from older ones. On RabbitMQ with
-priorities, purge keeps those that may be new, and exits with 1. It deletes nothing and exits with 2
-if the queue changes beside another consumer on RabbitMQ, or if SQS has redriven the messages and
-its count differs from the scan's. Use --exported then, or delete them all with --accept-loss.
-
-On RabbitMQ, --yes with --other-topics and no filter purges the whole queue in one operation, unless
---action-log must record the ids.
-
-On NATS and Redis, purge also deletes unacked messages.
-
-Kafka cannot delete single records. There, purge marks them as done in the queue's group, so no
-command finds them again. Other clients can read them until the Kafka topic's retention deletes
-them. Purge refuses to run while HandleDead is running. If the skipped messages form more than about
-1,500 separate ranges in a partition, it copies them to the end of the queue.
-
-` + filterHelp,
+On NATS and Redis, purge also deletes unacked messages. On Kafka, it only marks records as done.`,
 		Example: fmt.Sprintf("  redeliver %[1]s purge orders.json\n"+
 			"  redeliver %[1]s purge orders --vhost shop --group 3f9a1c07be52", kind.use),
 		Args: manifestArgs(1, 1),
@@ -168,6 +153,7 @@ them. Purge refuses to run while HandleDead is running. If the skipped messages 
 	addOtherTopics(cmd, &o.OtherTopics)
 	addActionLogFlag(cmd)
 	a.addFilterFlags(cmd, &filters, &o.Filter)
+	groupFlags(cmd, "Common flags", "exported", "yes", "action-log")
 	return cmd
 }
 

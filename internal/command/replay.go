@@ -39,10 +39,18 @@ func (f *moveFlags) add(a *app, cmd *cobra.Command) {
 	a.addFilterFlags(cmd, &f.filters, &f.o.Filter)
 }
 
-const moveHelp = `A message is removed only after the broker has routed and confirmed its copy. The command is safe to
-interrupt; run it again to resume. The first Ctrl-C stops it gracefully, and the second stops it
-immediately. Messages in flight may be duplicated, and are reported as unconfirmed. After kill -9
-there is no report, and the duplicates are at most one prefetch: 256 messages, or 10 on Amazon SQS.
+const moveHelp = `A message is removed only after the broker has confirmed its copy. The command is safe to interrupt;
+run it again to resume. Without --accept-loss, it refuses to start if it could lose a message.
+
+Exit codes:
+
+    0  All matching messages were moved.
+    1  Some were not moved, are unconfirmed or were lost, or --where failed on some.
+    2  The command stopped before it had scanned all messages.`
+
+const moveDetails = `The first Ctrl-C stops the command gracefully, and the second stops it immediately. Messages in
+flight may be duplicated, and are reported as unconfirmed. After kill -9 there is no report, and the
+duplicates are at most one prefetch: 256 messages, or 10 on Amazon SQS.
 
 These messages stay in the queue:
 
@@ -51,62 +59,29 @@ These messages stay in the queue:
   - Messages that another client has not acked. They are counted if the management API is available.
 
 With --dry-run or a filter, messages are scanned and requeued as with inspect. The same safety check
-applies, and notes below the result report side effects. Without --accept-loss, the command also
-refuses to run in these cases, and lists every risk:
-
-  - The source is a quorum queue with a low delivery limit, and messages cannot be copied back to
-    it. If the management API is unavailable, a run without a filter uses the manifest's limit.
-  - The target queue is being migrated, or its length limit would drop messages.
-  - The target queue has no consumer, and its TTL would drop the messages within an hour.
-  - The same holds for a queue behind --to-exchange, or the management API cannot show those queues.
-    If only some routing keys reach such a queue, their messages stay and the others move.
+applies, and notes below the result report side effects. A refusal lists every risk. Each broker's
+guide says which risks the command checks.
 
 With --accept-loss, the command still stops when the target is full: on RabbitMQ at its maximum
 number of messages, and on NATS before it would delete an unacked one. It reports the messages that
 the broker dropped as lost.
 
-On Amazon SQS, replaying a whole dead-letter queue that has one source queue starts a message move
-task, which Ctrl-C cancels. With a filter, a patch, --action-log, --limit, --rate or --to, or from a
-parked queue, each message is sent and then deleted. SQS has no exchanges. It does not support
---keep-count, because each copy is a new message with a new receive count.
+Only RabbitMQ supports --to-exchange and --keep-count. On NATS and Redis, --to names a stream. On
+Kafka, it names a Kafka topic.`
 
-On NATS, each message goes to its original subject, or to --routing-key, and --to names a stream.
-Without --accept-loss, the command refuses a target that has no consumer for a message, or that
-could delete older messages to make space. A note names other consumers that receive the messages.
-A run that resumes within the stream's duplicate window duplicates nothing. NATS has no exchanges,
-and does not support --keep-count.
+const replayDetails = `For a sequenced topic, replay publishes to the exchange that routes to the shards. It does not reset
+the retry counters of MassTransit, NServiceBus and Celery.
 
-On Redis, --to names a stream, and one script adds each copy and deletes its original. Without
---accept-loss, the command refuses a target that expires or lacks the topic's group. A note names
-other groups that receive the messages. Redis has no exchanges, and does not support --keep-count.
-
-On Kafka, a replay goes to the group's replay topic, or else to the work topic, where every group
-receives it. --to names a Kafka topic. Kafka cannot delete single records: the queue's group marks
-them as done, and they stay in the Kafka topic until its retention deletes them. The command refuses
-to run while HandleDead is running. If the skipped messages form more than about 1,500 separate
-ranges in a partition, it copies them to the end of the queue. Without --accept-loss, it refuses a
-target that is compacted or has retention.bytes, a --to that expires records and has no reader, and
-a replay topic that the group's running consumers do not read. Kafka has no exchanges, and does not
-support --keep-count.
-
-Exit codes:
-
-    0  All matching messages were moved.
-    1  Some were not moved, are unconfirmed or were lost, or --where failed on some.
-    2  The command stopped before it had scanned all messages.`
+On NATS and Redis, the stream's other groups receive the messages too. Their redeliver consumers
+skip each message that failed in this topic, unless you pass --all-groups or --to.`
 
 func (a *app) replayCommand(kind failedQueueKind) *cobra.Command {
 	f := moveFlags{o: ops.MoveOptions{Replay: true}}
 	cmd := &cobra.Command{
 		Use: "replay NAME|MANIFEST", Short: "Move messages from the " + kind.noun + " back to their topic",
-		Long: `Replay moves messages back to the topic's work queue. For a sequenced topic, it publishes them to
-the exchange that routes to the shards. It resets each message's retry count and age, unless you
-pass --keep-count. The retry counters of MassTransit, NServiceBus and Celery are not reset.
-
-On NATS and Redis, the stream's other groups receive the messages too. Their redeliver consumers
-skip each message that failed in this topic, unless you pass --all-groups or --to.
-
-` + patchHelp + "\n\n" + moveHelp + "\n\n" + filterHelp,
+		Long: `Replay moves messages back to the topic's work queue. It resets each message's retry count and age,
+unless you pass --keep-count.
+` + allTopicsReplayHelp + "\n\n" + moveHelp,
 		Example: fmt.Sprintf("  redeliver %[1]s replay orders.json --dry-run\n  redeliver %[1]s replay orders.json --limit 10\n"+
 			"  redeliver %[1]s replay orders.json --patch '{\"currency\":\"EUR\"}' --dry-run\n"+
 			"  redeliver %[1]s replay orders.json --reason delivery_limit --rate 50\n"+
@@ -128,7 +103,12 @@ skip each message that failed in this topic, unless you pass --all-groups or --t
 	cmd.Flags().StringVar(&f.o.Queue, "to", "", "move messages to this queue instead of the work queue")
 	cmd.Flags().BoolVarP(&f.skipsPrompt, "yes", "y", false, "skip the confirmation prompt of --all-topics")
 	f.add(a, cmd)
-	addAllTopics(cmd, allTopicsReplayHelp, func(args []string) error { return a.replayAllTopics(cmd, kind, args, &f) })
+	addAllTopics(cmd, func(args []string) error { return a.replayAllTopics(cmd, kind, args, &f) })
+
+	addDetails(cmd, replayDetails+"\n\n"+patchHelp+"\n\n"+moveDetails)
+	groupFlags(cmd, "Common flags", "dry-run", "limit", "rate", "all-topics", "yes")
+	groupFlags(cmd, "Flags for the copies",
+		"patch", "patch-file", "keep-count", "to", "to-exchange", "routing-key", "all-groups")
 	return cmd
 }
 
@@ -138,7 +118,7 @@ func (a *app) moveCommand(kind failedQueueKind) *cobra.Command {
 		Use: "move NAME|MANIFEST", Short: "Move messages from the " + kind.noun + " to another queue or exchange",
 		Long: "Move sends messages to another queue (--to) or to an exchange (--to-exchange). It keeps their\n" +
 			"headers, except those that the broker added for the previous delivery. The x-death header is\n" +
-			"renamed to " + topology.HeaderMovedDeath + ", which inspect, filters and replay read.\n\n" + moveHelp + "\n\n" + filterHelp,
+			"renamed to " + topology.HeaderMovedDeath + ", which inspect, filters and replay read.\n\n" + moveHelp,
 		Example: fmt.Sprintf("  redeliver %[1]s move orders.json --to orders-review --older-than 7d", kind.use),
 		Args:    manifestArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -150,6 +130,9 @@ func (a *app) moveCommand(kind failedQueueKind) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&f.o.Queue, "to", "", "target queue")
 	f.add(a, cmd)
+
+	addDetails(cmd, moveDetails)
+	groupFlags(cmd, "Common flags", "to", "to-exchange", "routing-key", "dry-run", "limit", "rate")
 	return cmd
 }
 

@@ -25,7 +25,7 @@ does not answer, or if the broker has messages that no instance accounts for.`
 const retryActionHelp = `This works on retries in a consumer, in RabbitMQ's hold queues and on Redis.
 NATS and Amazon SQS allow only run. Kafka hold topics and the broker_delayed strategy allow neither.
 A consumer needs its token, from --action-token-file or ` + ops.EnvActionToken + `. A move from a
-hold queue has the safety checks of dlq replay. The filters are those of dlq inspect.
+hold queue has the safety checks of dlq replay.
 
 Exit codes:
 

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/ops"
 )
@@ -104,9 +103,6 @@ func usagef(format string, args ...any) error { return ops.Invalidf(format, args
 // Root returns the root command, for the generator of the manual.
 func Root() *cobra.Command { return newApp("", Streams{}).root() }
 
-// helpWidth is the number of columns that all help fits in.
-const helpWidth = 100
-
 const rootLong = `redeliver inspects and repairs a topic's retry topology: its work queue, hold queues, dead-letter
 queue and parked queue. Name a queue or a topic, and it discovers the topology from the broker. Or
 pass the topic's manifest from Terraform, which also has the retry policy. A path like DIR/
@@ -120,33 +116,6 @@ Exit codes:
 
 With --output json, the last stderr line of a failed command is {"error": TEXT, "exit_code": 2}. A
 usage error adds "help": COMMAND.`
-
-const connectionLong = `Flags override the provider's environment variables, such as REDELIVER_RABBITMQ_ENDPOINTS. Some
-settings have only a variable, such as REDELIVER_NATS_CREDENTIALS, REDELIVER_KAFKA_SASL_MECHANISM
-and RabbitMQ's proxy and timeouts. Amazon SQS uses the AWS SDK's variables, files or IAM role.
-
-A manifest names its broker. Otherwise a command uses the broker that a flag selects, then RabbitMQ
-if it is configured, then the only configured broker. An AWS profile or region does not count.
-
-The flags for the username, secret files and certificates also apply to NATS, Redis and Kafka,
-unless the command uses RabbitMQ too. Secrets come from the environment, a file or a prompt, never
-from the command line. Files are read again when they change.`
-
-// PrepareHelp replaces a command's connection flags with a pointer to their help topic. Call it only to print help,
-// because a shell does not complete hidden flags.
-func PrepareHelp(cmd *cobra.Command) {
-	topic, _, _ := cmd.Root().Find([]string{"connection"})
-	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		shared := topic.LocalFlags().Lookup(f.Name)
-		f.Hidden = f.Hidden || cmd != topic && shared != nil && shared.Usage == f.Usage
-		if f.Value.Type() == "bool" {
-			f.Value = struct{ pflag.Value }{f.Value} // hides IsBoolFlag, for which pflag 1.1 prints [=true|false]
-		}
-	})
-	if f := cmd.Flags().Lookup("management-url"); f != nil && f.Hidden {
-		cmd.Long += "\n\nFor the flags with the broker's address and credentials, see: redeliver help connection"
-	}
-}
 
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
@@ -168,14 +137,7 @@ func (a *app) root() *cobra.Command {
 			return err
 		},
 	}
-	// Print the description between the examples and the flags.
-	const flags = "{{if .HasAvailableLocalFlags}}"
-	root.SetUsageTemplate(strings.NewReplacer(flags, "{{with .Long}}\n\n{{trimTrailingWhitespaces .}}{{end}}"+flags,
-		".FlagUsages ", fmt.Sprintf(".FlagUsagesWrapped %d ", helpWidth)).Replace(root.UsageTemplate()))
-	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) {
-		PrepareHelp(cmd)
-		fmt.Fprint(cmd.OutOrStdout(), cmd.Short, "\n\n", strings.Replace(cmd.UsageString(), "Usage:\n\n", "", 1))
-	})
+	useOwnHelp(root)
 	root.SetIn(a.std.In)
 	root.SetOut(a.out)
 	root.SetErr(a.err)
@@ -190,8 +152,8 @@ func (a *app) root() *cobra.Command {
 		a.permissionsCommand(), a.scheduleCommand(), a.importCommand(), a.uiCommand(), a.versionCommand(),
 		a.consumeCommand(), a.devCommand(), a.publishCommand(), a.planCommand(),
 		a.pauseCommand(), a.resumeCommand(), a.findCommand(),
-		a.addConnectionFlags(&cobra.Command{Use: "connection", Short: "How to connect to a broker", Long: connectionLong}),
 	)
+	root.AddCommand(a.helpTopicCommands()...)
 	a.addSelectorFlags(root)
 	return root
 }

@@ -10,8 +10,7 @@ import (
 
 const scanHelp = `Messages are received and requeued as with inspect, under the same safety check, so the command is
 safe to interrupt. If the broker does not deliver every message, the result says how many were
-covered. RabbitMQ ends a scan at its consumer timeout, 30 minutes by default. Amazon SQS delivers at
-most 120,000 messages, and in a FIFO queue at most the first 10 of each group.
+covered.
 
 Exit codes:
 

@@ -110,6 +110,7 @@ or parked queue. To count those messages with exit code 0, use redeliver dlq lis
 	cmd.Flags().StringArrayVar(&acknowledged, "acknowledge", nil, "with --listen, accept hazards with this `name`")
 	a.addReplicaFlag(cmd)
 	addActionTokenFlag(cmd)
+	groupFlags(cmd, "Common flags", "watch", "replica", "action-token-file", "all-vhosts")
 	return a.addDiscoveryFlags(cmd)
 }
 

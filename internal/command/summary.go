@@ -53,7 +53,7 @@ EventBridge.
 An id means the same in every run. Pass it with --group to inspect, replay, move, export or purge.
 The id includes the choice of --by. With body.FIELD, repeat the schema flags too.
 
-` + scanHelp + "\n\n" + filterHelp,
+` + scanHelp,
 		Example: fmt.Sprintf("  redeliver %[1]s summary orders\n"+
 			"  redeliver %[1]s summary orders --by error,header:tenant\n"+
 			"  redeliver %[1]s summary orders --newer-than 1h --output json", kind.use),
@@ -90,9 +90,11 @@ The id includes the choice of --by. With body.FIELD, repeat the schema flags too
 	cmd.Flags().IntVar(&top, "top", defaultGroups, "number of groups to print; 0 prints all, and JSON always has all")
 	cmd.Flags().StringSliceVar(&by, "by", nil, "group by these `FIELDS` (default cause,error,queue,key)")
 	f.add(a, cmd)
+	groupFlags(cmd, "Common flags", "by", "top", "limit")
 	if kind.role != ops.RoleWaiting {
 		cmd.Example += "\n  redeliver " + kind.use + " summary --all-topics --vhost shop"
-		addAllTopics(cmd, allTopicsSummaryHelp, func(args []string) error {
+		cmd.Long += "\n" + allTopicsSummaryHelp
+		addAllTopics(cmd, func(args []string) error {
 			return a.summarizeAllTopics(cmd.Context(), kind, args, &f, by, top)
 		})
 	}

@@ -12,19 +12,26 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 )
 
+const selectorHelp = `MANIFEST is a file with a topic's manifest, or - for standard input. If the file has several
+manifests, select one with --topic or --consumer-group.`
+
 // topicSelector has the values of --topic and --consumer-group. The zero value selects every topic.
 type topicSelector struct{ topic, group string }
 
 // addSelectorFlags adds --topic and --consumer-group to every command that takes manifests as arguments.
 func (a *app) addSelectorFlags(cmd *cobra.Command) {
 	if strings.Contains(cmd.Use, "MANIFEST") {
-		cmd.Flags().StringVar(&a.selector.topic, "topic", "", "select a manifest by topic `name` or Terraform address")
-		cmd.Flags().Var((*groupFlag)(&a.selector.group), "consumer-group", "select a manifest by consumer group `name`")
+		a.addTopicSelector(cmd)
 	}
 
 	for _, child := range cmd.Commands() {
 		a.addSelectorFlags(child)
 	}
+}
+
+func (a *app) addTopicSelector(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&a.selector.topic, "topic", "", "select a manifest by topic `name` or Terraform address")
+	cmd.Flags().Var((*groupFlag)(&a.selector.group), "consumer-group", "select a manifest by consumer group `name`")
 }
 
 // groupFlag is a string flag that refuses an empty value.

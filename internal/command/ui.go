@@ -92,6 +92,9 @@ its users need no token. --action-log records their actions, and the page lists 
 	a.addReplicaFlag(cmd)
 	addActionTokenFlag(cmd)
 	cmd.PreRunE = addSchemaFlags(cmd)
+	groupFlags(cmd, "Common flags", "allow-writes", "replica", "action-token-file", "listen", "action-log")
+	groupFlags(cmd, "Flags for a shared page",
+		"public-url", "link-token-file", "user-header", "proxy-secret-file", "allow-remote")
 	return a.addDiscoveryFlags(cmd)
 }
 

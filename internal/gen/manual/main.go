@@ -57,12 +57,15 @@ func rootCommand() *cobra.Command {
 	root := command.Root()
 	root.InitDefaultCompletionCmd()
 	// cobra writes no page for a help topic, so make it a command.
-	topic, _, _ := root.Find([]string{"connection"})
-	topic.Run, topic.DisableFlagsInUseLine = func(*cobra.Command, []string) {}, true
+	for _, topic := range root.Commands() {
+		if topic.IsAdditionalHelpTopicCommand() {
+			topic.Run, topic.DisableFlagsInUseLine = func(*cobra.Command, []string) {}, true
+		}
+	}
 	var prepare func(cmd *cobra.Command)
 	prepare = func(cmd *cobra.Command) {
 		cmd.InitDefaultHelpFlag()
-		command.PrepareHelp(cmd)
+		command.PrepareReference(cmd)
 		for _, child := range cmd.Commands() {
 			prepare(child)
 		}

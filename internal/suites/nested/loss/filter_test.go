@@ -43,7 +43,7 @@ var filterCases = map[string]struct{ flags, selected string }{
 
 func TestEveryFilterHasACase(t *testing.T) {
 	t.Parallel()
-	help := newCommand(t, nil).run("dlq", "purge", "--help")
+	help := newCommand(t, nil).run("help", "filters")
 	flags := regexp.MustCompile(`--(\S+) \w+ +only messages`).FindAllStringSubmatch(help, -1)
 	if len(flags) == 0 {
 		t.Fatalf("the help has no filter:\n%s", help)
