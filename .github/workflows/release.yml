@@ -1,4 +1,4 @@
-# Publishes a signed release for each version tag. CONTRIBUTING.md describes the secrets.
+# Publishes a signed release for each version tag. TESTING.md describes the secrets.
 name: Release
 
 on:

@@ -1,4 +1,4 @@
-# Publishes the documentation to GitHub Pages. CONTRIBUTING.md describes the setting that this needs.
+# Publishes the documentation to GitHub Pages. TESTING.md describes the setting that this needs.
 name: Site
 
 on:

@@ -69,4 +69,21 @@
 //
 // It does not know a broker's protocol, and it takes every queue name and argument from the manifest. It imports no
 // broker client, no management client and nothing of Terraform.
+//
+// # Rules
+//
+// In a sequenced topic, the engine works on one message of a key at a time. No message is requeued while its successors
+// are prefetched.
+//
+// A shutdown cancels the subscription, requeues messages, and then waits for running handlers, all under one deadline.
+// Its error names any unfinished work.
+//
+// A cut-off node still answers heartbeats. A transport that receives nothing therefore asks for something that needs a
+// majority, and moves to another node if no answer comes.
+//
+// Copies are made from the message as the broker stores it. Only handlers get the fields that travelled in headers
+// restored.
+//
+// On quorum queues, the retry count in place is the broker's, less the deliveries that the process itself has lost. A
+// crash uses up one delivery of every prefetched message, so a consumer prefetches only for quick handlers.
 package consumer

@@ -18,4 +18,10 @@
 //
 // It uses the pull protocol directly. The client's own iterators buffer messages that nothing sends heartbeats for, and
 // its confirmed ack takes one round trip for each message.
+//
+// # Rules
+//
+// Heartbeats and settlements are sent under one lock, because a heartbeat after a nak would replace its delay.
+//
+// A dead letter's id comes from the original's stream, consumer, sequence and time, so a repeated copy is dropped.
 package natstransport

@@ -18,4 +18,9 @@
 //
 // No read that delivers entries ever blocks. An idle session waits with XREAD, which changes nothing in the group, so a
 // shutdown can abandon it.
+//
+// # Settling
+//
+// Every settlement is a script that first checks that the consumer still owns the entry, because XACK and XCLAIM do
+// not. A waiting entry is due when its idle time reaches 30 days.
 package redistransport

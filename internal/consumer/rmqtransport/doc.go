@@ -31,4 +31,15 @@
 //
 // The consumer's connection never publishes, because RabbitMQ blocks a
 // connection that published, acknowledgements included, while an alarm lasts.
+//
+// # Settling and resizing
+//
+// A copy is published as mandatory, and its original is acked after the confirm. Acks are coalesced over the longest
+// settled prefix. Each target queue has its own channels, with at most 200 unconfirmed copies each, so a queue without
+// a leader cannot block the connection.
+//
+// To resize the prefetch window, a new subscription replaces the old one. This happens only while the window is full,
+// because a quorum queue would requeue and count a delivery that is in flight at the cancel. The window also shrinks if
+// that is not counted, or if the queue is quiet. For slow handlers, each subscription covers only the free workers.
+// Further channels are opened on a connection that has no messages yet, because a channel limit closes the connection.
 package rmqtransport

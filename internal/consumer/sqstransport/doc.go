@@ -26,4 +26,8 @@
 //
 // The SDK does not retry: throttled requests are counted, and retried here with growing pauses, as long as the
 // message's lease lasts. A batch's result is checked entry by entry.
+//
+// # FIFO queues
+//
+// Retries wait in the process, because releasing a message would cost each of its successors a receive.
 package sqstransport

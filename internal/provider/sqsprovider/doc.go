@@ -2,4 +2,8 @@
 // attributes are computed by internal/topology/sqstopology, and SQS is reached only through package sqsadmin.
 //
 // No edit replaces a resource: retired.go explains renames. Start with service.go, then topic.go.
+//
+// # Other accounts
+//
+// A queue whose state names another region or account than the provider's is neither read nor changed.
 package sqsprovider

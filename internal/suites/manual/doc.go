@@ -1,2 +1,2 @@
-// Package manual checks every code block of the manual without running it. CONTRIBUTING.md describes the markers.
+// Package manual checks every code block of the manual without running it. TESTING.md describes the markers.
 package manual

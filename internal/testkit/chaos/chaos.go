@@ -1,5 +1,9 @@
 // Package chaos tests that no message is lost or stuck while consumer processes are killed and the broker fails. A broker's
 // tests call [Run], and have a second test that only calls [Consume].
+//
+// # Limits
+//
+// The tests run with the durable settings. They kill processes and not machines, and use planned failovers on Redis.
 package chaos
 
 import (

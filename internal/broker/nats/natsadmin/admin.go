@@ -2,6 +2,13 @@
 //
 // [Check] says what a [Change] would do, and [Write] applies it. After a failure, Write can be called again with the
 // same change or with its reverse. A queue here is a stream together with a durable consumer.
+//
+// # Rules
+//
+// Before a delete counts the messages, the stream's subjects become _redeliver.deleting.STREAM, so that none arrives.
+//
+// Only the apply can choose a new stream's replicas. The manifest therefore has the default, and the stream notes if it
+// has fewer.
 package natsadmin
 
 import (

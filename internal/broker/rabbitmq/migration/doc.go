@@ -95,4 +95,10 @@
 // queue does not exist. [Check] refuses a queue that shows signs of such traffic, and a run keeps the queue if such a
 // message arrives after the bindings are diverted. A client that publishes rarely shows only in the vhost's total:
 // see Options.NeedsUnusedName. A replay publishes by name, so it refuses a queue that is being migrated.
+//
+// # The consumers' pause
+//
+// The old queue cannot be deleted while it has unacked messages. A run varies the queue's consumer count, which our
+// consumers poll while messages wait. They then requeue those messages. If other consumers settle nothing, the run
+// rolls back and tries again.
 package migration

@@ -62,4 +62,15 @@
 // Once the resource's own bindings are removed, their exchanges route nothing to the queue until it is recreated or the
 // bindings are restored. Without AMQP that takes 5 to 10 s. Recreating the queue adds another second
 // ([Client.DeclareQueue]).
+//
+// # Deleting and recreating
+//
+// A topic's delete first waits until its statistics show no arrivals: see traffic.go. If the queue is not empty after
+// that, its bindings are restored.
+//
+// No quorum queue is deleted while one of its members is away: see members.go. The edit is refused, or a step in the
+// journal deletes the queue later. The client keeps to an endpoint in the majority.
+//
+// A queue is recreated at least a second after its deletion. Otherwise RabbitMQ 3.10 and 4.0 attach its consumers to
+// the new queue and never deliver to them.
 package rmqadmin

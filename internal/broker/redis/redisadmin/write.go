@@ -1,4 +1,8 @@
 // Package redisadmin creates and deletes streams and consumer groups on Redis. It knows nothing of Terraform.
+//
+// # Deleting
+//
+// One script counts and deletes, so no message can arrive in between.
 package redisadmin
 
 import (

@@ -1,5 +1,10 @@
 // Package redisapi is a connection to Redis or Valkey for consumers, publishers and administration. It keeps secrets out of
 // errors, and finds out by itself whether the server is a cluster.
+//
+// # Failover
+//
+// Clients follow what most nodes say. With Sentinel, a write waits for the replicas that may be promoted. If one is
+// silent, only the sentinels can confirm it: see replication.go.
 package redisapi
 
 import (
