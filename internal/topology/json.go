@@ -2,7 +2,10 @@ package topology
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -10,101 +13,62 @@ import (
 	"unicode/utf8"
 )
 
-// maxJSONDepth is the nesting limit of [DecodeStrict].
-const maxJSONDepth = 100
+// maxJSONDepth is the nesting limit of [DecodeStrict], and maxSyntaxDepth is that of encoding/json.
+const maxJSONDepth, maxSyntaxDepth = 100, 10_000
 
-var errTruncated = errors.New("the JSON ends too early")
+var (
+	errTruncated = errors.New("the JSON ends too early")
+	errTooDeep   = fmt.Errorf("the JSON nests deeper than %d levels", maxJSONDepth)
+)
 
-// DecodeStrict reads exactly one JSON value and keeps numbers as they are written. Unlike encoding/json, it refuses
-// duplicate keys, because readers disagree on which one counts.
+// DecodeStrict reads exactly one JSON value and keeps numbers as they are written. It refuses duplicate keys, because
+// readers disagree on which one counts.
 func DecodeStrict(text []byte) (any, error) {
-	dec := json.NewDecoder(bytes.NewReader(text))
-	dec.UseNumber()
-	value, err := decodeValue(dec, 0)
-	if err != nil {
-		return nil, err
+	var value any
+	err := jsonv2.Unmarshal(text, &value, jsontext.AllowInvalidUTF8(true), jsonv2.WithUnmarshalers(strictValues))
+
+	syntaxErr, _ := errors.AsType[*jsontext.SyntacticError](err)
+	switch {
+	case err == nil:
+		return value, nil
+	case errors.Is(err, errTooDeep):
+		return nil, errTooDeep
+	case errors.Is(err, jsontext.ErrDuplicateName):
+		return nil, fmt.Errorf("field %q appears twice", syntaxErr.JSONPointer.LastToken())
 	}
-	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return nil, errors.New("the JSON has more text after its end")
-	}
-	return value, nil
+	return nil, cmp.Or(CheckSyntax(text), err)
 }
 
-func decodeValue(dec *json.Decoder, depth int) (any, error) {
-	if depth > maxJSONDepth {
-		return nil, fmt.Errorf("the JSON nests deeper than %d levels", maxJSONDepth)
+var strictValues = jsonv2.UnmarshalFromFunc(func(dec *jsontext.Decoder, value *any) error {
+	if dec.StackDepth() > maxJSONDepth {
+		return errTooDeep
 	}
-	token, err := nextToken(dec)
-	if err != nil {
-		return nil, err
+	if dec.PeekKind() == jsontext.KindNumber {
+		*value = json.Number("")
 	}
-	switch token {
-	case json.Delim('['):
-		list := []any{}
-		for dec.More() {
-			element, err := decodeValue(dec, depth+1)
-			if err != nil {
-				return nil, err
-			}
-			list = append(list, element)
-		}
-		_, err := nextToken(dec)
-		return list, err
-	case json.Delim('{'):
-		object := map[string]any{}
-		for dec.More() {
-			key, err := nextToken(dec)
-			if err != nil {
-				return nil, err
-			}
-			name, _ := key.(string)
-			if _, isDuplicate := object[name]; isDuplicate {
-				return nil, fmt.Errorf("field %q appears twice", name)
-			}
-			if object[name], err = decodeValue(dec, depth+1); err != nil {
-				return nil, err
-			}
-		}
-		_, err := nextToken(dec)
-		return object, err
-	default:
-		return token, nil
-	}
-}
-
-func nextToken(dec *json.Decoder) (json.Token, error) {
-	token, err := dec.Token()
-	if isTruncated(err) {
-		return nil, errTruncated
-	}
-	return token, err
-}
-
-// isTruncated reports whether err says that the text ends inside a JSON value.
-func isTruncated(err error) bool {
-	if syntaxErr, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return syntaxErr.Error() == "unexpected end of JSON input"
-	}
-	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
-}
+	return errors.ErrUnsupported // the default decoding goes on
+})
 
 // CheckSyntax checks that text is one JSON value within the nesting limit of encoding/json. The error gives a position
 // and no excerpt, because the text there can be a secret.
 func CheckSyntax(text []byte) error {
-	var syntaxErr *json.SyntaxError
-	if !errors.As(json.Unmarshal(text, new(struct{})), &syntaxErr) {
-		return nil
-	}
-	position := Position(text, syntaxErr.Offset)
-	switch message := syntaxErr.Error(); {
-	case isTruncated(syntaxErr):
+	dec := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	_, err := dec.ReadValue()
+
+	syntaxErr, isInvalid := errors.AsType[*jsontext.SyntacticError](err)
+	switch {
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return errTruncated
-	case strings.HasSuffix(message, "exceeded max depth"):
-		return fmt.Errorf("%s: the JSON nests deeper than 10,000 levels", position)
-	case strings.HasSuffix(message, "after top-level value"):
-		return fmt.Errorf("%s: the JSON has more text after its end", position)
+	case isInvalid && strings.Count(string(syntaxErr.JSONPointer), "/") >= maxSyntaxDepth:
+		return fmt.Errorf("%s: the JSON nests deeper than 10,000 levels", Position(text, syntaxErr.ByteOffset+1))
+	case isInvalid:
+		return fmt.Errorf("%s: invalid JSON", Position(text, syntaxErr.ByteOffset+1))
 	}
-	return fmt.Errorf("%s: invalid JSON", position)
+
+	if rest := bytes.TrimLeft(text[dec.InputOffset():], " \t\r\n"); len(rest) > 0 {
+		return fmt.Errorf("%s: the JSON has more text after its end", Position(text, int64(len(text)-len(rest)+1)))
+	}
+	return nil
 }
 
 // NameField adds a field's name to the type error of an UnmarshalJSON method, because encoding/json adds none.
