@@ -90,7 +90,7 @@ func pointToTopics(cmd *cobra.Command) {
 	for _, t := range helpTopics {
 		page, _, _ := cmd.Root().Find([]string{t.name})
 		isShared := func(f *pflag.Flag) bool {
-			shared := page.Flags().Lookup(f.Name)
+			shared := page.LocalFlags().Lookup(f.Name)
 			return shared != nil && shared.Usage == f.Usage
 		}
 		if marker := cmd.Flags().Lookup(t.marker); cmd == page || marker == nil || !isShared(marker) {
