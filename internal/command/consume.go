@@ -32,10 +32,7 @@ the message:
     429                       It is deferred, or retried if deferrals use up attempts on this topic.
     any other status          It is retried. A request that exceeds --timeout is retried too.
     Redeliver-Outcome: WORD   The header overrides the status: retry, defer, reject or park.
-    Retry-After: SECONDS      The header sets the delay of a retry or deferral.
-
-SIGTERM or Ctrl-C stops the command after the open requests, with exit code 0. Any other end has
-exit code 2. Logs go to stderr, as JSON lines with --output json.`
+    Retry-After: SECONDS      The header sets the delay of a retry or deferral.`
 
 const consumeDetails = `An application may copy the request's Redeliver-Request-Id header into its answers. From then on, a
 2xx without it is a failure. A 2xx that is a whole HTML document needs that header from the start,
@@ -43,7 +40,10 @@ so a login page acknowledges nothing.
 
 While the application is down or not ready, messages wait and keep their attempts. A request that
 loses its connection is resent once, with no other request open. Only a second failure uses up an
-attempt.`
+attempt.
+
+SIGTERM or Ctrl-C stops the command after the open requests, with exit code 0. Any other end has
+exit code 2. Logs go to stderr, as JSON lines with --output json.`
 
 func (a *app) consumeCommand() *cobra.Command {
 	cfg := sidecar.Config{
