@@ -34,9 +34,9 @@ the message:
     Redeliver-Outcome: WORD   The header overrides the status: retry, defer, reject or park.
     Retry-After: SECONDS      The header sets the delay of a retry or deferral.`
 
-const consumeDetails = `An application may copy the request's Redeliver-Request-Id header into its answers. From then on, a
-2xx without it is a failure. A 2xx that is a whole HTML document needs that header from the start,
-so a login page acknowledges nothing.
+const consumeDetails = `An application may copy the request's Redeliver-Request-Id header into its answers.
+From then on, a 2xx without it is a failure. A 2xx that is a whole HTML document needs that header
+from the start, so a login page acknowledges nothing.
 
 While the application is down or not ready, messages wait and keep their attempts. A request that
 loses its connection is resent once, with no other request open. Only a second failure uses up an

@@ -69,8 +69,8 @@ the broker dropped as lost.
 Only RabbitMQ supports --to-exchange and --keep-count. On NATS and Redis, --to names a stream. On
 Kafka, it names a Kafka topic.`
 
-const replayDetails = `For a sequenced topic, replay publishes to the exchange that routes to the shards. It does not reset
-the retry counters of MassTransit, NServiceBus and Celery.
+const replayDetails = `For a sequenced topic, replay publishes to the exchange that routes to the shards.
+It does not reset the retry counters of MassTransit, NServiceBus and Celery.
 
 On NATS and Redis, the stream's other groups receive the messages too. Their redeliver consumers
 skip each message that failed in this topic, unless you pass --all-groups or --to.`
