@@ -115,11 +115,11 @@ func TestParseCanonicalRefuses(t *testing.T) {
 	for text, essential := range map[string]string{
 		"":                     "ends too early",
 		"5000 6000":            "more text after its end",
-		"[1,]":                 "invalid character",
+		"[1,]":                 "column 4: invalid JSON",
 		`{"a":1,"a":2}`:        `"a" appears twice`,
 		`{"a":1`:               "ends too early",
 		"[1":                   "ends too early",
-		`{"a"}`:                "invalid character",
+		`{"a"}`:                "column 5: invalid JSON",
 		"nul":                  "",
 		"1e999":                "out of range",
 		"12345678901234567890": "out of range",

@@ -28,7 +28,7 @@ func TestResultsNameTheirMachines(t *testing.T) {
 
 func TestMissingFigureIsNotZero(t *testing.T) {
 	t.Parallel()
-	firstSteps := map[string]string{"performance.md": "waiting", "headlines.md": "network", "network.svg": "network"}
+	firstSteps := map[string]string{"performance.md": "waiting", "headlines.md": "bulk", "network.svg": "network"}
 	for page, step := range firstSteps {
 		if _, err := render(page, results{}); err == nil || !strings.Contains(err.Error(), "ONLY="+step) {
 			t.Errorf("%s: got %v, want the command that measures it", page, err)
