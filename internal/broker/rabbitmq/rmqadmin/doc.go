@@ -12,9 +12,10 @@
 // # Requests
 //
 // Every try has a timeout, and every call ends with its context. After no response, a 429 or a 5xx, a request goes to
-// the other endpoints. It is then retried after a backoff with jitter, or after Retry-After (up to 30 s). No other
-// response is retried. All writes are idempotent, so it is safe to repeat a write whose response was lost. But
-// [Client.DeclareQueue] then cannot tell whether it created the queue, and returns [Unknown].
+// the other endpoints. It is then retried after a backoff with jitter, or after Retry-After (up to 30 s). So is a
+// declaration whose quorum queue found no leader in time. No other response is retried. All writes are idempotent, so
+// it is safe to repeat a write whose response was lost. But [Client.DeclareQueue] then cannot tell whether it created
+// the queue, and returns [Unknown].
 //
 // # Views
 //

@@ -34,7 +34,7 @@ func (x *call) retry(req *http.Request) (*response, error) {
 		outcome, wait := x.tryEndpoints(req)
 		switch {
 		case outcome.response != nil && c.mayBeRotation(outcome.response) && round < c.cfg.MaxRetries && !x.triesOnce:
-		case outcome.response != nil && !isRetryableStatus(outcome.response.status):
+		case outcome.response != nil && !outcome.response.isRetryable():
 			return outcome.response, nil
 		case x.ctx.Err() != nil:
 			return nil, x.newError(req, 0, x.ctx.Err())
@@ -102,7 +102,7 @@ func (x *call) tryEndpoints(req *http.Request) (out roundOutcome, wait time.Dura
 			continue
 		}
 		out.response, out.isPermanent = resp, false
-		if !isRetryableStatus(resp.status) {
+		if !resp.isRetryable() {
 			if i > 0 {
 				c.currentEndpoint.Store(int64(endpointIndex))
 			}
@@ -125,7 +125,7 @@ func (x *call) finalError(out roundOutcome, tries int, wait time.Duration) error
 		}, out.causes)
 	}
 	e := x.responseError(out.response)
-	if !isRetryableStatus(out.response.status) {
+	if !out.response.isRetryable() {
 		return e
 	}
 	e.Advice = fmt.Sprintf("server error on attempt %d: check the server's log, and try again", tries)
@@ -148,10 +148,13 @@ func backoff(n int) time.Duration {
 	return d/2 + rand.N(d/2+1)
 }
 
-// isRetryableStatus reports whether a status is worth a retry. A 4xx other than 429 is not, because the request is at
-// fault.
-func isRetryableStatus(status int) bool {
-	return status == http.StatusTooManyRequests || status >= http.StatusInternalServerError
+// isRetryable reports whether a response is worth a retry. A 4xx other than 429 is not, because the request is at
+// fault. But RabbitMQ also answers 400 if a node stalls while a new quorum queue elects its leader.
+func (r *response) isRetryable() bool {
+	if r.status == http.StatusBadRequest {
+		return bytes.Contains(r.body, []byte(": cluster_not_formed"))
+	}
+	return r.status == http.StatusTooManyRequests || r.status >= http.StatusInternalServerError
 }
 
 // retryAfter reads a Retry-After header, which has either seconds or a date. It returns 0 if there is no valid header.

@@ -70,6 +70,25 @@ func TestRetries(t *testing.T) {
 	}
 }
 
+func TestDeclarationOutlastsAStalledNode(t *testing.T) {
+	t.Parallel()
+	var declarations atomic.Int64
+	f := fake(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPut && declarations.Add(1) == 1 {
+			reply(w, http.StatusBadRequest, `{"error":"bad_request","reason":"Cannot declare quorum queue 'q' in vhost 'v' `+
+				`on node 'n1@localhost' with leader on node 'n1@localhost': cluster_not_formed"}`)
+			return
+		}
+		w.WriteHeader(http.StatusCreated)
+	})
+
+	c, _ := newClient(t, nil, f.URL)
+	outcome, err := c.DeclareQueue(t.Context(), "v", rmqtopology.Queue{Name: "q", Type: rmqtopology.Quorum})
+	if err != nil || outcome != Created || declarations.Load() != 2 {
+		t.Errorf("got %v and %v after %d declarations", outcome, err, declarations.Load())
+	}
+}
+
 func TestRetryAfter(t *testing.T) {
 	t.Parallel()
 	for header, want := range map[string]struct {
