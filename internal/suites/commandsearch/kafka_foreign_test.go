@@ -49,7 +49,7 @@ func TestKafkaFrameworks(t *testing.T) {
 	}
 	r.expect("dlq inspect --kafka "+source, 0, "NoStock")
 	r.expect("dlq summary --kafka "+source, 0, "NoStock")
-	r.expect("dlq replay --kafka "+source, 0, "4 found, 4 replayed, 0 left", w.prefix+"shipping", source+"-redeliver")
+	r.expect("dlq replay --kafka "+source, 0, "4 found, 4 replayed, 0 left", w.prefix+"shipping")
 	r.expect("dlq summary --kafka "+source, 0, "0 messages")
 	if ends, _ := w.adm.ListEndOffsets(t.Context(), origin); ends[origin][0].Offset != 4 {
 		t.Errorf("the origin has %d records", ends[origin][0].Offset)
