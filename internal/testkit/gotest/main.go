@@ -129,6 +129,8 @@ func report(events io.Reader, text, results io.Writer, verbose bool) ([]string, 
 				hasFailure[e.Package] = true
 				fmt.Fprint(text, output[e.Test])
 				reason = fmt.Sprintf(" %.300s", firstMessage(output[e.Test]))
+			} else {
+				output[""] += afterResult(output[e.Test])
 			}
 			delete(output, e.Test)
 			action := subtests.result(testID{e.Package, e.Test}, e.Action)
@@ -143,6 +145,13 @@ func report(events io.Reader, text, results io.Writer, verbose bool) ([]string, 
 			}
 		}
 	}
+}
+
+// afterResult returns the output that follows a test's result. go test reports a crash there, whichever test caused it.
+func afterResult(output string) string {
+	_, result, _ := strings.CutLast("\n"+output, "\n--- ")
+	_, rest, _ := strings.Cut(result, "\n")
+	return rest
 }
 
 // firstMessage returns the first line that a test has written itself, or else the first line of its output.

@@ -42,3 +42,20 @@ no JSON
 		t.Errorf("got\n%s\nwant\n%s", &text, want)
 	}
 }
+
+func TestACrashAfterAPassIsShown(t *testing.T) {
+	t.Parallel()
+	const events = `{"Action":"output","Package":"p","Test":"TestA","Output":"a log\n"}
+{"Action":"output","Package":"p","Test":"TestA","Output":"--- PASS: TestA (0.00s)\n"}
+{"Action":"output","Package":"p","Test":"TestA","Output":"panic: in another test\n"}
+{"Action":"pass","Package":"p","Test":"TestA"}
+{"Action":"output","Package":"p","Output":"FAIL\tp\n"}
+{"Action":"fail","Package":"p"}
+`
+	var text, results strings.Builder
+	_, err := report(strings.NewReader(events), &text, &results, false)
+	testkit.Must(t, err)
+	if want := "panic: in another test\nFAIL\tp\n"; text.String() != want {
+		t.Errorf("got %q, want %q", &text, want)
+	}
+}
