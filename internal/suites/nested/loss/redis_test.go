@@ -35,6 +35,8 @@ type redisDriver struct {
 	server *miniredis.Miniredis
 	proxy  *tcpproxy.Proxy
 	conn   *redisapi.Conn
+	// dispatcher outlasts the server's Close, which a script in flight can meet.
+	dispatcher *server.Server
 	// scripts has the source of each script by its digest. refusing has the streams that refuse some entries.
 	scripts, refusing sync.Map
 }
@@ -42,7 +44,8 @@ type redisDriver struct {
 // startRedis returns a driver that has only its server.
 func startRedis(t *testing.T) *redisDriver {
 	d := &redisDriver{server: miniredis.RunT(t)}
-	d.server.Server().SetPreHook(d.intercept)
+	d.dispatcher = d.server.Server()
+	d.dispatcher.SetPreHook(d.intercept)
 	return d
 }
 
@@ -82,7 +85,7 @@ func (d *redisDriver) intercept(peer *server.Peer, command string, args ...strin
 		}
 		d.scripts.Store(goredis.NewScript(args[0]).Hash(), args[0])
 		source := strings.ReplaceAll(shebang.ReplaceAllString(args[0], ""), "redis.acl_check_cmd", "isAllowed")
-		d.server.Server().Dispatch(peer, append([]string{command, luaPrelude + source}, args[1:]...))
+		d.dispatcher.Dispatch(peer, append([]string{command, luaPrelude + source}, args[1:]...))
 		return true
 	case "EVALSHA":
 		source, isKnown := d.scripts.Load(args[0])
