@@ -59,10 +59,9 @@ const noAnswer = "the broker does not answer (check that it is running and can b
 var timeoutWords = strings.NewReplacer(
 	context.DeadlineExceeded.Error(), noAnswer,
 	os.ErrDeadlineExceeded.Error(), noAnswer,
-	"\n", "; ", // a timeout also fails the cleanup, and errors.Join gives each error a line
 )
 
-// ExplainTimeout rewords the error of a request to the broker that has timed out, and puts joined errors on one line.
+// ExplainTimeout rewords the error of a request to the broker that has timed out, and returns other errors unchanged.
 // It goes by the text, because some clients keep only that.
 func ExplainTimeout(err error) error {
 	if err == nil {
@@ -73,5 +72,8 @@ func ExplainTimeout(err error) error {
 	if text == err.Error() {
 		return err
 	}
+
+	// A timeout also fails the cleanup, and errors.Join gives each error a line.
+	text = strings.ReplaceAll(text, "\n", "; ")
 	return fmt.Errorf("%s%.0w", text, err) // wraps err without printing it
 }
