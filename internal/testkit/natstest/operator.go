@@ -1,7 +1,11 @@
 package natstest
 
 import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"encoding/base32"
 	"encoding/base64"
+	"encoding/binary"
 	"fmt"
 	"testing"
 	"time"
@@ -25,13 +29,31 @@ func NewUserKey(t testing.TB) Key {
 
 func newKey(t testing.TB, kind nkeys.PrefixByte) Key {
 	t.Helper()
-	pair, err := nkeys.CreatePair(kind)
+	seed := newSeed(kind)
+	pair, err := nkeys.FromSeed([]byte(seed))
 	testkit.Must(t, err)
 	public, err := pair.PublicKey()
 	testkit.Must(t, err)
-	seed, err := pair.Seed()
-	testkit.Must(t, err)
-	return Key{Public: public, Seed: string(seed), pair: pair}
+	return Key{Public: public, Seed: seed, pair: pair}
+}
+
+// newSeed encodes a random Ed25519 seed. The constructors of nkeys differ between its oldest and newest version.
+func newSeed(kind nkeys.PrefixByte) string {
+	raw := make([]byte, 2+ed25519.SeedSize)
+	raw[0] = byte(nkeys.PrefixByteSeed | kind>>5)
+	raw[1] = byte(kind << 3)
+	rand.Read(raw[2:])
+
+	var checksum uint16 // CRC-16/XMODEM
+	for _, b := range raw {
+		checksum ^= uint16(b) << 8
+		for range 8 {
+			checksum = checksum<<1 ^ (checksum>>15)*0x1021
+		}
+	}
+
+	raw = binary.LittleEndian.AppendUint16(raw, checksum)
+	return base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(raw)
 }
 
 // issue returns a JWT. A lifetime of 0 has no end.
