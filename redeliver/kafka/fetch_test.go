@@ -227,7 +227,7 @@ func TestFetchOptionsReachTheBroker(t *testing.T) {
 		"minimum":           {options: options{kgo.FetchMinBytes(2 << 20)}, least: 2 << 20},
 		"wait":              {options: options{kgo.FetchMaxWait(2 * time.Second)}, waitMS: 2000},
 		"no prefetch":       {options: options{kgo.MaxConcurrentFetches(0)}},
-		"no sessions":       {options: options{kgo.DisableFetchSessions(), kgo.KeepRetryableFetchErrors()}},
+		"retryable errors":  {options: options{kgo.KeepRetryableFetchErrors()}},
 		"read limit":        {options: options{kgo.BrokerMaxReadBytes(50 << 20)}},
 		"all": {
 			options: options{

@@ -197,8 +197,6 @@ func (f *fetchSizer) limits() (total, partition int) {
 	if f.hasOwnPartition {
 		return max(total, f.options.partitionBytes), f.options.partitionBytes
 	}
-
-	// A partition's limit may exceed the total, because a fetch session keeps it for later, larger fetches.
 	return total, max(f.partitionBytes(), least)
 }
 
@@ -244,8 +242,7 @@ func (f *fetchSizer) partitionBytes() int {
 	}
 }
 
-// busyPartitions counts the partitions with a backlog, or all partitions if no backlog is known. A fetch session keeps
-// a partition's limit until its next records, so idle partitions must not get a large limit.
+// busyPartitions counts the partitions with a backlog, or all partitions if no backlog is known.
 func (f *fetchSizer) busyPartitions() int {
 	if f.demand.behind > 0 {
 		return f.demand.behind

@@ -110,6 +110,8 @@ func (m *member) join(seeds []string, serverSide bool, fetchOpts fetchOptions) e
 	opts, err := m.s.b.cfg.withDefaults(
 		kgo.MaxVersions(versions), m.balancers(serverSide), kgo.FetchMaxWait(fetchMaxWait),
 		kgo.FetchMaxBytes(firstFetchBytes), kgo.FetchMaxPartitionBytes(firstPartitionBytes),
+		// A fetch session keeps a partition's limit until its next records, and the sizer changes the limits sooner.
+		kgo.DisableFetchSessions(),
 		kgo.WithHooks(&m.sizer, &m.gate),
 		// The client notices added partitions only when it refreshes its metadata.
 		kgo.MetadataMaxAge(watchInterval),
