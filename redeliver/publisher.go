@@ -17,7 +17,8 @@ type Publisher interface {
 	// that lists the failed messages; the others were published.
 	//
 	// It reconnects and resends after a temporary failure, until ctx is done or [PublisherConfig].RetryTimeout has passed.
-	// A resent message keeps its id and may arrive twice. A call waits while 16 MiB of messages are unconfirmed.
+	// A resent message keeps its id and may arrive twice. A call waits while 16 MiB of messages are unconfirmed, with
+	// 2 KiB extra for each. That wait fails if nothing is confirmed for RetryTimeout, and for at least 30 seconds.
 	//
 	// The messages of one call are pipelined, and so are concurrent calls. Only messages with the same OrderingKey keep
 	// their order: each is sent after the previous one in the call is confirmed, and is not sent if that one failed.

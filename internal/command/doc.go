@@ -13,6 +13,10 @@
 //
 // This package must not depend on Terraform, and prints no secret. Credentials come from the environment, files or a
 // prompt, and a flag whose URL contains a password is refused.
+//
+// An id that matches nothing may be a list that was pasted into --id. If it has a comma, a semicolon or white space,
+// inspect and summary warn, and other commands exit with 2. All commands exit with 2 if a file has such an id or an id
+// in brackets, and none of its ids matches.
 package command
 
 //go:generate go run ../gen/manual -markdown ../../docs/commands -man ../../docs/man

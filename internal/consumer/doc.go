@@ -86,4 +86,16 @@
 //
 // On quorum queues, the retry count in place is the broker's, less the deliveries that the process itself has lost. A
 // crash uses up one delivery of every prefetched message, so a consumer prefetches only for quick handlers.
+//
+// # Outages and crashes
+//
+// An ack in an outage releases three last attempts, and each of those that succeeds releases three more. The outage
+// ends after eight such successes, after eight acks that are a quarter of a second apart, or after 64 acks at any pace.
+// If max_retries is 0, one ack releases all postponed messages, and the consumer has to recognize the outage again.
+// A last attempt begins its wait again if it moves to another process.
+//
+// A message that keeps crashing would come first after every restart. After max_retries + 4 crashes, it therefore waits
+// in each new process while other messages run, for up to five minutes. With hold queues, and on a sequenced topic of
+// RabbitMQ, that starts after 14 crashes. Later messages with its key stay behind it. It does not wait on its last five
+// deliveries.
 package consumer

@@ -7,4 +7,7 @@
 // diagnostics but never changes a value.
 //
 // The tests here drive the whole provider with real Terraform and real brokers.
+//
+// Terraform plans unrelated resources in any order. If another resource may settle a finding, the provider therefore
+// keeps it open until no resource has been planned for two seconds.
 package provider

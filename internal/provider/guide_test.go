@@ -9,10 +9,13 @@ import (
 )
 
 // TestTroubleshootingHasEveryMessage: who looks a message up finds it. Those that only say what failed ("Could not ...",
-// "Invalid ...") are explained there by what follows them.
+// "Invalid ...") are explained there by what follows them. Those in self_explanatory.txt state their own fix.
 func TestTroubleshootingHasEveryMessage(t *testing.T) {
 	t.Parallel()
-	var guide []byte
+	guide, err := os.ReadFile("testdata/self_explanatory.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, page := range []string{
 		"troubleshooting.md", "troubleshooting_sqs.md", "troubleshooting_nats.md", "troubleshooting_redis.md",
 		"troubleshooting_kafka.md",

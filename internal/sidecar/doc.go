@@ -18,4 +18,13 @@
 //	metrics.go      probes and Prometheus metrics
 //
 // It knows no broker: package sidecarbrokers opens the consumers.
+//
+// A request's clock restarts when an earlier one ends, so time in the server's queue does not count towards the
+// timeout. After two unanswered requests, it counts until the application answers.
+//
+// The application and the sidecar may get a new secret at different times. If the application answers 401 to secrets
+// that have worked, the sidecar repeats the request for up to two minutes without using up an attempt. It does the same
+// for a 401 or 403 in the two minutes after a file has changed. Once other requests succeed, a 401 or 403 uses an
+// attempt. It also uses an attempt if the answer has a Redeliver-Outcome header. Health is degraded while messages
+// wait.
 package sidecar

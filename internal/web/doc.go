@@ -24,4 +24,27 @@
 // A GET request never reads a message. Only a job does, and only a POST request starts a job.
 //
 // The package imports no broker client and never asks which broker it is on.
+//
+// # Links
+//
+// If the list does not reach the linked message, another scan fetches it, and it becomes the first row, marked
+// "linked". A scan cannot see a message that another reader holds. The page then says that the message may still be
+// there, and offers Try again.
+//
+// If a user opens a link without the token, and the token's link within 10 minutes, that leads to the first link's
+// view. A view of over 2,000 characters stays after #.
+//
+// # Counts and results
+//
+// The tab of a shared queue counts all its messages, as in "16 shared". After a scan it shows the topic's part, as in
+// "11 of 16".
+//
+// An action starts a poll at once. The counts of RabbitMQ and Amazon SQS lag, so for 10 seconds after an action the
+// page shows at most the number of messages that the action has left in its queue.
+//
+// In a recovery, a row can include several errors with one cause, such as connection refused from two servers. It then
+// lists them, and Split by whole error gives each a row.
+//
+// The page keeps about 256 MiB of results, and above that drops the oldest of the largest tabs. The list of recent
+// actions starts with the action log's last 64 MiB, and starts again after a rotation.
 package web

@@ -35,6 +35,8 @@ func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error)
 // OpenPublisherTo is [OpenPublisher] for a Kafka topic that has no manifest. cfg.Manifest may be empty. OrderingKey is
 // optional. The user needs only the ACL Write on the topic. A missing topic is an error, also if the broker has
 // auto.create.topics.enable; leave kgo.AllowAutoTopicCreation out of cfg.Options.
+//
+// A compacted topic needs a key. A message that fits only without its id is sent without it, and the log says so.
 func OpenPublisherTo(ctx context.Context, cfg Config, to redeliver.Destination) (redeliver.Publisher, error) {
 	queue := topology.ManifestQueue{Name: to.Name, Kafka: &topology.KafkaQueue{Topic: to.Name}}
 	m := topology.Manifest{Broker: kafkatopology.Name, Topic: to.Name, WorkQueue: queue}

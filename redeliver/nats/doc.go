@@ -45,4 +45,8 @@
 // A dead letter is a copy that the dead-letter stream confirms before the original is acked. If the stream refuses it,
 // the message waits in this process and is published again. The original's "Nats-" headers are renamed in the copy. If
 // it is too large, it loses the headers that describe the failure.
+//
+// A dead letter records stream/consumer in x-redeliver-failed-group, if its topic has an existing_stream or a custom
+// consumer. Its id also names its consumer, until it is moved. A replay compares the time of the failure with the time
+// at which the server created each consumer.
 package nats

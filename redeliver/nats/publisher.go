@@ -44,6 +44,18 @@ func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error)
 //
 // The user needs only to publish to the subject, and to subscribe to its inbox. The inbox prefix is that of the
 // manifest's consumer, or "_INBOX" without a manifest. The option nats.CustomInboxPrefix replaces it.
+//
+// Without a stream, Publish fails after half a second if the subject has no subscriber. A subscriber gets the message
+// once, and the call fails with redeliver.ErrUnconfirmed after 2 seconds if that subscriber replies, or else after 15.
+//
+// A stream that is electing a leader looks the same. The publisher therefore keeps resending if its last confirmed
+// message had this subject, or if $JS.API.STREAM.LIST does not rule out a stream. If the user may not publish that
+// request, any confirmed message counts, and a publisher's first message can fail during an election.
+//
+// If the stream does not allow a header such as Nats-TTL, the message is resent with x-redeliver-nats-ttl instead. A
+// stream with no_ack stores the message, but Publish fails with redeliver.ErrUnconfirmed after 15 seconds. A message
+// that fits only without its id is sent without it, and the log says so. An ID that you set then stays as Nats-Msg-Id,
+// which alone decides about duplicates.
 func OpenPublisherTo(ctx context.Context, cfg Config, to redeliver.Destination) (redeliver.Publisher, error) {
 	subject := cmp.Or(to.Name, ">")
 	if err := natstopology.ValidateSubject(subject); err != nil {

@@ -38,6 +38,9 @@ func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error)
 //
 // A message that reaches no queue fails with redeliver.ErrUnroutable, except with direct reply-to or
 // to.AllowNoSubscriber. A missing exchange always fails, and also matches redeliver.ErrExchangeNotFound.
+//
+// With an alternate exchange or a headers exchange, a message is published if it reaches any queue. An internal
+// exchange or a topic permission gives redeliver.ErrPermission, and the messages in flight with other keys are resent.
 func OpenPublisherTo(ctx context.Context, cfg Config, to redeliver.Destination) (redeliver.Publisher, error) {
 	if to.Exchange != "" && to.Name != "" {
 		return nil, errors.New("opening a publisher: the destination has both Name and Exchange; set only one")

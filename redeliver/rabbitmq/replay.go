@@ -39,6 +39,10 @@ import (
 //
 // It uses URL, Addresses, TLS, Manifest, ConnectionName and Consumer.Logger of cfg. The user needs read permission on
 // the queue and write permission on the target exchange, which is "amq.default" unless the options name another.
+//
+// Under the convention custom, Replay refuses a work queue without x-dead-letter-routing-key, unless the options name
+// an exchange. On RabbitMQ 4, it also refuses the dead-letter queue, which might be a quorum queue with the default
+// delivery limit. So does [HandleDead]. Set AcceptLoss after "redeliver verify" reports no warning.
 func Replay(ctx context.Context, cfg Config, o redeliver.ReplayOptions) (redeliver.ReplayReport, error) {
 	cfg.Manifest, _ = cfg.Manifest.Latest(ctx) // like a consumer, it uses the newest valid version
 	doc := topology.ManifestOf(cfg.Manifest)

@@ -51,4 +51,23 @@
 // that trimming, so consumers then delete each later entry as they ack it. They do not delete those entries if the
 // stream has another group or keep_acked is set. An existing stream, which the topic did not create, is never trimmed.
 // If another client deletes a pending entry, the consumer logs the message as lost, and health is degraded.
+//
+// # The age of a group
+//
+// A replay compares the time of a failure with the time at which each group got its name. A dead letter records
+// stream/group in x-redeliver-failed-group, if its topic has an existing_stream or a custom group. An empty consumer
+// named redeliver-waiting-9999999999999.TIME records the group's time. The provider leaves it when it renames a group
+// or adds one to an existing stream. If it is missing, the group's next consumer adds it, and the group counts as new.
+// Consumers add no record to the groups redeliver and shove.
+//
+// # Sentinel
+//
+// A write is confirmed when every replica that the sentinels may promote has it.
+//
+//   - If a replica does not answer within a second, the write is confirmed only if the sentinels still name this
+//     master. Publishing pauses for a few seconds, and then goes on without that replica until it returns.
+//   - Otherwise a publisher resends the message, which can duplicate it. A command stops, and counts it as unconfirmed.
+//     That also happens if a replica and more than half of the sentinels fail together.
+//   - A replica with replica-priority 0 is never promoted, so a write does not wait for it. Beside other replicas, that
+//     needs the ACL rule +role, which shows which replicas have answered. A user without it waits for all replicas.
 package redis

@@ -28,6 +28,8 @@ func OpenPublisher(ctx context.Context, cfg Config) (redeliver.Publisher, error)
 
 // OpenPublisherTo is [OpenPublisher] for a stream, which needs no group. cfg.Manifest may be empty. The user needs only
 // +xadd on the key. Without +type, a missing stream shows at the first Publish.
+//
+// Each header is a field of the entry, and so is the id. A nil Body adds no field.
 func OpenPublisherTo(ctx context.Context, cfg Config, to redeliver.Destination) (redeliver.Publisher, error) {
 	stream := &topology.RedisQueue{Stream: to.Name, BodyField: cmp.Or(to.BodyField, redistopology.DefaultBodyField)}
 	queue := topology.ManifestQueue{Name: to.Name, Redis: stream}

@@ -43,6 +43,8 @@
 // delete. If the process is killed in that time, the messages are redelivered. An idle consumer makes 12 requests a
 // minute by default: a poll waits for a quarter of [redeliver.Config].DrainTimeout, at least 1 second and at most 20.
 //
+// SQS can go on serving a cancelled long poll, so a shutdown lets polls end.
+//
 // # FIFO queues
 //
 // Each message group is handled one message at a time, and groups are handled concurrently. A retried message waits in

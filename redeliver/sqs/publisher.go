@@ -48,6 +48,9 @@ var (
 // configured region, but not a configured endpoint. The caller needs only sqs:SendMessage, and access to any KMS key.
 // A FIFO queue requires OrderingKey. SQS drops a message that repeats the ID, keys, Type and Body of a recent one.
 // Without an ID, the queue's content-based deduplication applies, if it has that.
+//
+// If a FIFO queue refuses a message because it lacks that deduplication, the publisher sends random ids for a minute. A
+// message that fits only without its id is sent without it, and the log says so.
 func OpenPublisherTo(ctx context.Context, cfg Config, to redeliver.Destination) (redeliver.Publisher, error) {
 	parts := queueURL.FindStringSubmatch(to.Name)
 	if parts == nil {

@@ -23,4 +23,10 @@
 //
 // Every settlement is a script that first checks that the consumer still owns the entry, because XACK and XCLAIM do
 // not. A waiting entry is due when its idle time reaches 30 days.
+//
+// From Redis 8.6 on, exact due times would cost the server seconds of CPU. A retry can therefore be late by a 64th of
+// its delay if the group has over 1,000 pending entries.
+//
+// Redis 8.8 and Valkey 9 forget a loss of unread entries at the group's next read. The consumer checks its first read,
+// and then one read a second.
 package redistransport

@@ -42,4 +42,19 @@
 // because a quorum queue would requeue and count a delivery that is in flight at the cancel. The window also shrinks if
 // that is not counted, or if the queue is quiet. For slow handlers, each subscription covers only the free workers.
 // Further channels are opened on a connection that has no messages yet, because a channel limit closes the connection.
+//
+// While retries wait, the prefetch leaves room for as many again, from 8 to 128. After a deploy or a reconnect, and in
+// an outage on a quorum queue, that room grows to a quarter of the waiting retries: at most 256 messages, or about 8
+// MiB. Healthy messages can fill it.
+//
+// # Handovers and priorities
+//
+// On a sequenced topic, the consumer cannot tell 13 or more handovers from crashes, and runs the affected messages one
+// at a time.
+//
+// On a priority queue, a deferred message has the top priority until its next retry, so that it returns ahead of the
+// backlog.
+//
+// Once a message of a sequenced topic has used half of its delivery limit, a shutdown tries to handle it first. With
+// five deliveries left, a shutdown gives it a last attempt.
 package rmqtransport

@@ -6,4 +6,7 @@
 // # Other accounts
 //
 // A queue whose state names another region or account than the provider's is neither read nor changed.
+//
+// The provider sends a policy as the user wrote it, apart from white space, and only if its meaning has changed. A
+// policy without a Version gets AWS's default, 2008-10-17.
 package sqsprovider

@@ -8,4 +8,10 @@
 //
 // The cursor lists the skipped records, and is small. A run that fills it requeues them: it copies them to the end of
 // their partition, and marks the originals as done. Start reading at [Open].
+//
+// If a replay or import is too large for its target, it tries the highest levels of gzip and zstd. A replay then leaves
+// out the headers that describe the failure.
+//
+// Skipped records that the offsets cannot list are copied to the end of their partition. A copy keeps its id, key,
+// headers and times. It also has the header x-redeliver-requeued, which the commands and HandleDead hide.
 package kafkatransfer

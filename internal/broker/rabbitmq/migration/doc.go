@@ -101,4 +101,31 @@
 // The old queue cannot be deleted while it has unacked messages. A run varies the queue's consumer count, which our
 // consumers poll while messages wait. They then requeue those messages. If other consumers settle nothing, the run
 // rolls back and tries again.
+//
+// Consumers notice a run later if the queue loses more than six subscriptions a second, as it can while tens of
+// thousands of retries become due.
+//
+// A requeued message expires at once if its TTL has passed. If the queue has no dead-letter route, a run therefore
+// gives it one for that time, in a policy named QUEUE-HASH-migrating. Without the tag policymaker, a run does not
+// announce the migration if the queue or a new message has a TTL. It cannot see the TTL of a waiting message. If the
+// new queue has no route either, its messages return once a consumer has resubscribed, or after 10 seconds.
+//
+// # Statistics
+//
+// The statistics lag by some seconds. They start again with the broker, and a queue's also when it is recreated. They
+// miss a job that disconnects just before their cleanup, which runs every two minutes. The plan therefore takes a
+// message of unknown age for a recent one: if the queue holds messages and the statistics have counted none, or if the
+// broker keeps its samples for less than an hour. A run also watches the old queue for 2 to 8 seconds, unless the user
+// accepts the loss or the queue shows no sign of use.
+//
+// # Special queues
+//
+// Retries that expire during a run return when the queue exists again. If a hold queue has more than 65,535 retries,
+// the rest can return three minutes late. Before RabbitMQ 4.3, the hold queue counts one more delivery for each retry.
+//
+// An auto-delete queue is read one message at a time, without a subscription. If it has consumers, a run adds an idle
+// one.
+//
+// RabbitMQ tries a stuck dead letter again every three minutes, or when its queue's policy changes. If the user has the
+// tag policymaker, a run therefore writes and deletes a policy.
 package migration

@@ -50,4 +50,24 @@
 //     that the broker requeues them and the run ends with an error. Nothing is lost.
 //
 // Each of these unacked messages costs this process eight bytes of memory.
+//
+// # Delivery limits that a run cannot see
+//
+// Without the management API, a reader judges each message by its count:
+//
+//   - The message has a count, and was dead-lettered at a delivery limit; or it has 20 or more, beyond what max_retries
+//     explains. The reader copies it, and a scan slows down to one message at a time. If the reader may not write to
+//     amq.default, a scan stops and reports whether that message was lost. HandleDead then warns, handles the message
+//     before a shutdown ends, and logs its id if it fails then too.
+//   - The message has 20 or more from its retries; or it has 10 to 19, beyond what they explain. The reader copies it,
+//     and a scan also copies the later messages to keep their order. A reader that may not write requeues it.
+//   - The reader requeues a message with any other count.
+//
+// # Auto-delete queues and purges
+//
+// A run does not subscribe to an auto-delete queue, and sends batches of basic.get instead. Without the management API,
+// it reads every classic queue that way. It then learns the queue's type from a refused subscription.
+//
+// A purge first records the queue's messages, and then deletes only those. The two scans take about three times as long
+// as one that deletes, and the first must end within the broker's consumer timeout.
 package rmqtransfer

@@ -20,4 +20,13 @@
 // The report counts the messages that may have been duplicated.
 //
 // Either way, a copy is a new message with a new id and a receive count of 0.
+//
+// If attributes are scarce, the ids share x-redeliver-fields with the origin or the error. A command records no id if
+// the message has no ids yet and at most one free attribute, or if a patch needs the last attribute. If a message
+// already has 10 attributes, its origin becomes a label on a data type, such as String.x-redeliver-failed-in.orders,
+// which a replay removes.
+//
+// A purge takes two requests for ten messages, or four with a prompt. If the scan cannot reach every message, the purge
+// first waits a minute for the count. Messages in flight stay. The purge misses arrivals only if the count still
+// includes exactly as many deleted messages.
 package sqstransfer

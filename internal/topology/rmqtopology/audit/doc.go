@@ -11,4 +11,13 @@
 //	policies.go  rules about policies
 //
 // Plan checks use the same functions of packages rmqtopology, routes and judge.
+//
+// # Assumptions
+//
+//   - Audit takes routing keys from bindings. It assumes that only queues without bindings are published to by name.
+//   - A route through a headers exchange or a plugin's exchange passes if any queue may receive the message. An
+//     x-delayed-message exchange routes as its x-delayed-type.
+//   - duplicate-route counts a dead-letter or parked queue only if its name has a word such as dlq or error. A queue
+//     gets its copies on purpose if it has consumers, or a word such as archive or log in its name. The rule skips
+//     headers exchanges.
 package audit
