@@ -102,8 +102,8 @@ withbroker:
 	@go build $(NEWEST) -o bin/withbroker ./internal/testkit/rmqtest/withbroker
 
 .PHONY: broker
-broker: withbroker ## run a private RabbitMQ until Ctrl-C, and print the variables to export
-	@bin/withbroker -- scripts/broker.sh
+broker: withbroker ## run a private RabbitMQ until Ctrl-C, and print the variables to export; RABBITMQ=4.3
+	@$(WITHBROKER) -- scripts/broker.sh
 
 .PHONY: kafka
 kafka: ## run a private Kafka until Ctrl-C, and print the variables that make tests use it

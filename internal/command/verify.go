@@ -111,6 +111,7 @@ func (a *app) printReports(manifests []topology.Manifest, reports []verify.Repor
 
 	var found, hazards []topology.Finding
 	var unseen, notes []string
+	failsForHazards := options.isStrict
 	for i, r := range reports {
 		a.printVerdict(brokers.All.Location(manifests[i]), r, options)
 
@@ -118,10 +119,11 @@ func (a *app) printReports(manifests []topology.Manifest, reports []verify.Repor
 		hazards = append(hazards, r.Hazards...)
 		unseen = topology.Union(unseen, r.Unseen)
 		notes = append(notes, r.Notes...)
+		failsForHazards = failsForHazards || slices.ContainsFunc(r.Objects, isOverridden)
 	}
 
 	a.printf("%s", a.findingPrinter(describeSubject).Print(found))
-	if options.isStrict && len(hazards) > 0 {
+	if failsForHazards && len(hazards) > 0 {
 		a.printf("\nTo accept these hazards, add %s\n", sanitize(acknowledgeFlags(hazards)))
 	}
 
@@ -134,6 +136,8 @@ func (a *app) printReports(manifests []topology.Manifest, reports []verify.Repor
 	a.printf("%s", a.notes(notes))
 	return findingsIf(!allMatch)
 }
+
+func isOverridden(o verify.Object) bool { return len(o.OverriddenBy) > 0 }
 
 // describeSubject names the object of a finding of verify, or else its topic.
 func describeSubject(f topology.Finding) string {

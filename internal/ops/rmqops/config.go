@@ -100,7 +100,9 @@ func destinationOf(b rmqtopology.Binding) destination {
 func (w *configWriter) fitsConvention(t rmqdiscover.Topic) bool {
 	fitsConvention, drift := w.index.Fit(t, w.custom)
 	if drift != "" {
-		w.Note(t.Topic, "it is imported as custom, because it differs from the %s convention: %s. With --convention %s the plan repairs it", t.Convention, drift, t.Convention)
+		w.Note(t.Topic, "it is imported as custom, because it differs from the %s convention: %s. To keep that convention, "+
+			"pass --convention %s. The plan then repairs the difference, unless a policy causes it",
+			t.Convention, drift, t.Convention)
 	}
 	return fitsConvention
 }

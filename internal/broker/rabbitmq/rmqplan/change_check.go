@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
-	"github.com/redeliver/terraform-provider-redeliver/internal/topology/findings"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 )
 
@@ -48,8 +47,13 @@ func (e *Edit) checkChange(f ChangeFacts) Findings {
 		facts := f.StepFacts[s.From]
 		unrouted = append(unrouted, s.checkWrongRoute(c.VHost, facts)...)
 		copied = append(copied, s.checkCopies(c.VHost, facts)...)
+
+		explanation := c.explain(s, facts.Consumers)
+		for i := range explanation {
+			explanation[i].Fix = topology.Sentences(explanation[i].Fix, e.keepLimitAdvice(s))
+		}
 		found = slices.Concat(found, s.check(c.VHost, facts), checkStranded(c.VHost, s, facts.Sources, f.Pending),
-			c.explain(s, facts.Consumers))
+			explanation)
 	}
 	return slices.Concat(found, unrouted.asOneCause(), copied.asOneCause())
 }
@@ -147,30 +151,6 @@ func (c Change) backlog(s Step, changes []topology.Finding) rmqtopology.Backlog 
 		MayLoseByName:  s.Options.AllowDefaultExchangeLoss,
 		HasNewLimit:    slices.ContainsFunc(changes, isLossyEdit),
 	}
-}
-
-// explainRefusedRepair adds the worst of the drift that a refused change would have repaired to its first refusal,
-// because a plan that fails shows no difference.
-func (e *Edit) explainRefusedRepair(found Findings, f ChangeFacts) Findings {
-	const maxListed = 2
-	refusal := slices.IndexFunc(found, topology.Finding.Refuses)
-
-	for _, s := range f.Steps {
-		if refusal < 0 || s.Kind != Update {
-			continue
-		}
-
-		drift := findings.WorstFirst(e.Change.drift(s.Queue()))
-		if unlisted := len(drift) - maxListed; unlisted > 1 {
-			drift = append(drift[:maxListed], newWarning("", fmt.Sprintf("It has %d more differences.", unlisted)))
-		}
-		if len(drift) > 0 {
-			found[refusal].Fix = topology.Sentences(found[refusal].Fix, fmt.Sprintf(
-				"Queue %q was changed outside Terraform.\n%s\n%s", s.From, indented(drift), keepDriftAdvice))
-			break
-		}
-	}
-	return found
 }
 
 // Immovable is a queue whose messages cannot be moved, and the reason.

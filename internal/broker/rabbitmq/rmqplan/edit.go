@@ -70,7 +70,7 @@ func (e *Edit) Judge(f EditFacts) Findings {
 		f.Deletion.Check(),
 		f.NeededQueue.check(),
 	)
-	found = append(e.explainRefusedRepair(found, f.Change), e.checkImport(f.Change)...)
+	found = append(e.explainRecreation(found, f.Change), e.checkImport(f.Change)...)
 
 	// A resource that is refused gets no queue, so it is in no conflict yet.
 	if found.Refuses() {

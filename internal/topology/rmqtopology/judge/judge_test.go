@@ -116,6 +116,23 @@ func TestUnstatedSettings(t *testing.T) {
 	}
 }
 
+// The plan and verify must accept a hazard by the same name.
+func TestACopiedLimitIsAHazardOfItsPolicy(t *testing.T) {
+	t.Parallel()
+	q := Queue{Convention: topology.Redeliver, Around: under(args{"max-length": high})}
+	q.Queue = rmqtopology.Queue{Role: dead, Name: "q"}
+	own := rmqtopology.Policy{
+		Name: rmqtopology.OwnPolicyName("q"), Pattern: "^q$", ApplyTo: "queues", Priority: 1,
+		Definition: args{"max-length": high, "message-ttl": high},
+	}
+	q.Around.Policies = append(q.Around.Policies, own)
+
+	hazards, _ := q.Unstated(rmqtopology.LiveQueue{Name: "q", Type: rmqtopology.Quorum, Durable: true}, nil)
+	if len(hazards) != 1 || hazards[0].ID() != "policy:p:max-length=8000000" {
+		t.Errorf("got %v", hazards)
+	}
+}
+
 func TestCopies(t *testing.T) {
 	t.Parallel()
 	examples := findingtest.Collect(t, "RabbitMQ: copies")

@@ -126,6 +126,7 @@ func (q Queue) Unstated(
 		})
 	}
 	unstated := q.unstatedSettings(live, differences)
+	copied := q.copiedEffects(live)
 
 	// From here on, q is the live queue.
 	q.Type = live.Type
@@ -137,7 +138,11 @@ func (q Queue) Unstated(
 	maps.Copy(q.Arguments, unstated)
 
 	for _, key := range slices.Sorted(maps.Keys(unstated)) {
+		source, isCopied := copied[key]
+
 		switch {
+		case q.isHarmful(key) && isCopied:
+			hazards = append(hazards, source.Hazard(q.Name))
 		case q.isHarmful(key):
 			h := q.settingHazard(key)
 			h.Fix = "The manifest does not state this setting. Run terraform plan to see whether it is drift."
@@ -148,6 +153,25 @@ func (q Queue) Unstated(
 		}
 	}
 	return hazards, notes
+}
+
+// copiedEffects returns the settings that a queue's policy for limits has copied from another policy, by argument.
+func (q Queue) copiedEffects(live rmqtopology.LiveQueue) map[string]rmqtopology.Effect {
+	bare := rmqtopology.Queue{Role: q.Role, Name: q.Name, Type: live.Type, Arguments: live.Arguments}
+	settings := bare.EffectiveSettings(q.Around.Policies, q.LivePolicy).Canonical()
+
+	bare, others := bare.WithLimitsAsArguments(q.Around.Policies)
+	if len(others) == len(q.Around.Policies) {
+		return nil
+	}
+
+	copied := map[string]rmqtopology.Effect{}
+	for _, e := range bare.Effects(others, "") {
+		if !e.Policy.Operator && e.Effective == settings[e.Key] {
+			copied[e.Key] = e
+		}
+	}
+	return copied
 }
 
 // outranksLimits returns the policy that applies to a dead-letter or parked queue instead of its policy for limits. The
