@@ -85,8 +85,10 @@ func TestAnEditOfRetriesSaysHowToKeepTheQueue(t *testing.T) {
 		err             error
 		want            string
 	}{
-		"raised, and refused": {10, 60, 0, errors.New("busy"),
-			"Error: Queue|Busy.|x-delivery-limit|set delivery_limit = 50, and max_retries to 40 or less."},
+		"raised, and refused": {
+			10, 60, 0, errors.New("busy"),
+			"Error: Queue|Busy.|x-delivery-limit|set delivery_limit = 50, and max_retries to 40 or less.",
+		},
 		"lowered, and refused": {60, 3, 0, errors.New("busy"), "Error: Queue|x-delivery-limit|set delivery_limit = 100."},
 		"lowered":              {60, 3, 0, nil, "Warning[arguments]: A work queue will|set delivery_limit = 100."},
 		"the limit itself":     {60, 3, 20, nil, "Warning[arguments]: A work queue will"},
