@@ -30,8 +30,8 @@ func TestSurveyReadsEveryPage(t *testing.T) {
 	c := b.Consume(cfg, redeliver.HandlerFunc(fail))
 	for i := range waiting {
 		b.Publish(redeliver.Message{ID: strconv.Itoa(i)})
+		b.Wait() // its timeout is for one blocked handler, and not for thousands of messages
 	}
-	b.Wait()
 
 	server := httptest.NewServer(redeliver.HealthHandler(c))
 	t.Cleanup(server.Close)

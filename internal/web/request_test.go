@@ -51,7 +51,7 @@ func TestCSVAllowsNoPurge(t *testing.T) {
 }
 
 func TestOnlyTheCommandNamesReplicas(t *testing.T) {
-	replicas := ops.Replicas{Addresses: []string{"replica"}, Token: func() (string, error) { return "s3cret", nil }}
+	replicas := ops.Replicas{Addresses: []string{"127.0.0.1:1"}, Token: func() (string, error) { return "s3cret", nil }}
 	withPage(t, 1, Config{AllowWrites: true, Replicas: replicas}, func(t *testing.T, p *page) {
 		p.add("", "a")
 		p.overview()

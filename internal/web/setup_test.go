@@ -36,7 +36,14 @@ type fake struct {
 	move            ops.MoveOptions
 
 	discoveries, polls, audits, verifies, scans int
+
+	// turn lets one scan run at a time, because a recovery visits several queues at once. A goroutine that waited for a
+	// mutex instead would stop the fake clock.
+	turn chan struct{}
 }
+
+func (f *fake) lock()   { f.turn <- struct{}{} }
+func (f *fake) unlock() { <-f.turn }
 
 func (f *fake) Open(ctx context.Context, m topology.Manifest) (ops.Topic, error) {
 	open := func(context.Context, topology.Manifest) (ops.Topic, error) { return fakeTopic{fake: f}, nil }
@@ -85,6 +92,9 @@ func (t fakeTopic) Verify(context.Context) (verify.Report, error) {
 
 // scan passes the matching messages to use, and removes them if asked.
 func (f *fake) scan(ctx context.Context, filter ops.Filter, remove bool, use func(*ops.Message) error) (transfer.Report, error) {
+	f.lock()
+	defer f.unlock()
+
 	f.scans++
 	r := transfer.Report{Found: len(f.dead), Missed: f.missed, Lost: f.dropped}
 	for i := 0; i < len(f.dead); i++ {
@@ -93,7 +103,9 @@ func (f *fake) scan(ctx context.Context, filter ops.Filter, remove bool, use fun
 		case f.stallAfter > 0 && r.Moved == f.stallAfter && f.broken != nil:
 			return r, f.broken
 		case f.stallAfter > 0 && r.Moved == f.stallAfter:
+			f.unlock()
 			<-ctx.Done()
+			f.lock()
 			return r, context.Cause(ctx)
 		case filter != nil && !filter(&msg):
 			r.Skipped++
@@ -118,8 +130,11 @@ func (t fakeTopic) Peek(ctx context.Context, _ topology.Role, o ops.PeekOptions)
 }
 
 func (t fakeTopic) Move(ctx context.Context, _ topology.Role, o ops.MoveOptions) (ops.MoveResult, error) {
-	chosen := 0
+	t.lock()
 	t.move = o
+	t.unlock()
+
+	chosen := 0
 	filter := func(msg *ops.Message) bool {
 		if o.Limit > 0 && chosen == o.Limit || !o.Filter(msg) {
 			return false
@@ -167,7 +182,7 @@ func withPage(t *testing.T, topics int, cfg Config, test func(t *testing.T, p *p
 	t.Helper()
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		p := &page{fake: &fake{}, t: t}
+		p := &page{fake: &fake{turn: make(chan struct{}, 1)}, t: t}
 		for i := range topics {
 			name := fmt.Sprintf("topic-%04d", i)
 			p.manifests = append(p.manifests, topology.Manifest{
