@@ -98,6 +98,21 @@ func (o reportOptions) passes(r verify.Report) bool {
 	return r.AllPresent() && (!o.isStrict || len(r.Hazards) == 0)
 }
 
+// failingHazards returns the hazards for which a report does not pass.
+func (o reportOptions) failingHazards(r verify.Report) []topology.Finding {
+	if o.isStrict {
+		return r.Hazards
+	}
+
+	var hazards []topology.Finding
+	for _, object := range r.Objects {
+		for _, effect := range object.OverriddenBy {
+			hazards = append(hazards, effect.Hazard(object.Name))
+		}
+	}
+	return hazards
+}
+
 func (a *app) printReports(manifests []topology.Manifest, reports []verify.Report, options reportOptions) error {
 	allMatch := true
 	views := make([]ops.VerifyView, len(reports))
@@ -111,19 +126,17 @@ func (a *app) printReports(manifests []topology.Manifest, reports []verify.Repor
 
 	var found, hazards []topology.Finding
 	var unseen, notes []string
-	failsForHazards := options.isStrict
 	for i, r := range reports {
 		a.printVerdict(brokers.All.Location(manifests[i]), r, options)
 
 		found = append(found, r.Findings()...)
-		hazards = append(hazards, r.Hazards...)
+		hazards = append(hazards, options.failingHazards(r)...)
 		unseen = topology.Union(unseen, r.Unseen)
 		notes = append(notes, r.Notes...)
-		failsForHazards = failsForHazards || slices.ContainsFunc(r.Objects, isOverridden)
 	}
 
 	a.printf("%s", a.findingPrinter(describeSubject).Print(found))
-	if failsForHazards && len(hazards) > 0 {
+	if len(hazards) > 0 {
 		a.printf("\nTo accept these hazards, add %s\n", sanitize(acknowledgeFlags(hazards)))
 	}
 
@@ -136,8 +149,6 @@ func (a *app) printReports(manifests []topology.Manifest, reports []verify.Repor
 	a.printf("%s", a.notes(notes))
 	return findingsIf(!allMatch)
 }
-
-func isOverridden(o verify.Object) bool { return len(o.OverriddenBy) > 0 }
 
 // describeSubject names the object of a finding of verify, or else its topic.
 func describeSubject(f topology.Finding) string {

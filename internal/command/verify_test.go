@@ -92,7 +92,7 @@ func TestStrictVerify(t *testing.T) {
 
 	b.request("PUT", "policies", "cap", map[string]any{"pattern": "dlq", "definition": map[string]int{"max-length": 5}})
 	b.run("verify", "--acknowledge", "policy:cap:max-length=50", "orders.json").exits(1).
-		says("To accept these hazards, add --acknowledge", "policy:cap:max-length=5")
+		says("To accept these hazards, add --acknowledge", "policy:cap:max-length=5").lacks("--acknowledge '" + id)
 	b.run("verify", "--acknowledge", "policy:cap", "orders.json").exits(0).says("This hazard is acknowledged")
 }
 
