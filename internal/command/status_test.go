@@ -51,6 +51,35 @@ func TestStatusOfDelayedRetries(t *testing.T) {
 	})
 }
 
+// The statistics can count a message before its consumer. A client that polls a classic queue gives the same counts,
+// and they last.
+func TestStatusOfUnackedMessagesWithoutConsumers(t *testing.T) {
+	b := setup(t)
+	b.provision(b.spec(func(s *rmqtopology.Spec) {
+		s.Convention, s.QueueType = topology.Custom, rmqtopology.Classic
+		s.HoldDelays, s.Retry = nil, topology.RetryPolicy{MaxRetries: 1, Delays: []time.Duration{time.Second}}
+	}))
+	b.publish("orders", "one")
+	_, isReceived, err := rmqtest.Channel(t, b.broker, b.vhost).Get("orders", false)
+	if err != nil || !isReceived {
+		t.Fatalf("got no message: %v", err)
+	}
+
+	var r result
+	testkit.WaitFor(t, func() (bool, string) {
+		r = b.run("status", "orders.json")
+		return regexp.MustCompile(`work queue +orders +1 \D+ 1 +0\s`).MatchString(r.out), r.out
+	})
+	r.exits(0)
+
+	b.publish("orders", "two")
+	testkit.WaitFor(t, func() (bool, string) {
+		r = b.run("status", "orders.json")
+		return contains(r.out, "2 messages and no consumers"), r.out
+	})
+	r.exits(1)
+}
+
 func TestStatusRates(t *testing.T) {
 	b := setup(t)
 	b.provision(b.spec())

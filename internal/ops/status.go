@@ -97,6 +97,9 @@ type Queue struct {
 	// UnackedExcludesRetries says that Unacked excludes waiting retries, so a high Unacked does not mean that consumers
 	// are full.
 	UnackedExcludesRetries bool `json:"-"`
+	// UnackedProvesClient says that the broker requeues unacked messages when their client disconnects. They then show a
+	// client even if Consumers is 0: that count can be older, and omits clients that poll or drain.
+	UnackedProvesClient bool `json:"-"`
 	// MissingReader names the consumer or group that a stream lacks. See [Queue.ReportMissingReader].
 	MissingReader string `json:"-"`
 	// Migration describes an unfinished Terraform apply that recreates this RabbitMQ queue with new arguments.
@@ -116,6 +119,17 @@ func (q *Queue) ReportMissingReader(kind, name string, messages int64) {
 	q.MissingReader = fmt.Sprintf("%s %q", kind, name)
 	q.State = "without its " + kind
 	q.Messages = &messages
+}
+
+// lacksConsumers reports whether the queue has messages that no client receives.
+func (q *Queue) lacksConsumers() bool {
+	if q.Messages == nil || q.Consumers == nil || *q.Consumers > 0 {
+		return false
+	}
+	if q.UnackedProvesClient && q.Unacked != nil {
+		return *q.Messages > *q.Unacked
+	}
+	return *q.Messages > 0
 }
 
 // QueuesOf lists a manifest's queues, without counts: the work queues, the hold queues by tier, the dead-letter queue
@@ -253,7 +267,7 @@ func listProblems(m topology.Manifest, queues []Queue) []string {
 		}
 		switch q.Role {
 		case topology.RoleWork:
-			if hasMessages && !m.Paused && q.Consumers != nil && *q.Consumers == 0 {
+			if !m.Paused && q.lacksConsumers() {
 				addProblem("%s", noConsumersText(q))
 			}
 			if isAtWaitingLimit(m, q) {

@@ -41,7 +41,8 @@ func reportKeptQueues(
 		text := fmt.Sprintf("%s %q has %s under its old name %q",
 			ops.RoleName(s.Role), s.To, ops.MessageCount(*stats.Messages), s.From)
 		isConsumed := s.Role == topology.RoleHold || stats.Consumers != nil && *stats.Consumers > 0
-		if *stats.Messages == 0 || isConsumed {
+		isAllDelivered := stats.Unacknowledged != nil && *stats.Unacknowledged == *stats.Messages
+		if *stats.Messages == 0 || isConsumed || isAllDelivered {
 			notes = append(notes, text)
 			continue
 		}

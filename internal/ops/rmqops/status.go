@@ -80,6 +80,7 @@ func readStatus(ctx context.Context, view *rmqadmin.View, client statsReader, m 
 	for i := range queues {
 		q := &queues[i]
 		q.DelaysRetries = q.Role == topology.RoleWork && m.Retry.Strategy == topology.BrokerDelayed
+		q.UnackedProvesClient = true
 		var err error
 		if q.Migration, err = rmqverify.Migration(ctx, client, m.VHost, q.Name); err != nil {
 			return ops.Status{}, err
