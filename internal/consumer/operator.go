@@ -24,8 +24,8 @@ const (
 	refusalRunning      = "the message's handler is running; try again when it has returned"
 	refusalStopping     = "the consumer is shutting down; list the retries again"
 	refusalUnconfirmed  = "the broker has not confirmed the dead letter; see the consumer's log"
-	refusalNotReturned  = "the message was requeued to get its body, and another instance may have it; list the " +
-		"retries again"
+	refusalNotReturned  = "the message was requeued to get its body, and is not back yet or went to another " +
+		"instance; list the retries again"
 )
 
 const (
