@@ -48,13 +48,15 @@ part() {
 	race) # the packages whose goroutines share memory
 		# These tests run alone, because the detector slows them down. The requests of the first wait behind 640 MB of
 		# messages. The second counts the fetches of a fast consumer, and a slow consumer makes smaller ones.
-		large="'TestTopicsWithLargeBacklogs|TestABacklogNeedsFewFetches'"
+		# The third moves 45 MB twice within one request of an operator.
+		large="'TestTopicsWithLargeBacklogs|TestABacklogNeedsFewFetches|TestOperatorDeadLettersLargeRetries'"
 		tests RACE=1 PACKAGES="./redeliver/... ./internal/consumer/... ./internal/publisher ./internal/follow \
 			./internal/broker/... ./internal/ops/... ./internal/exporter ./internal/sidecar/... ./internal/web \
 			./internal/testkit/conformance ./internal/testkit/consumersearch ./internal/suites/nested/telemetry" \
 			TESTFLAGS="-skip $large"
 		tests RACE=1 PACKAGES=./redeliver/nats TESTFLAGS="-run $large"
 		tests RACE=1 PACKAGES=./redeliver/kafka TESTFLAGS="-run $large"
+		tests RACE=1 PACKAGES=./redeliver/rabbitmq TESTFLAGS="-run $large"
 		tests RACE=1 PACKAGES=./internal/provider/... TESTFLAGS="-run 'Lifecycle|EndToEnd|ShareTheirReads|SQSQueues'"
 		;;
 	rabbitmq-3.10)
