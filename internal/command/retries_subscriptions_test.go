@@ -21,7 +21,9 @@ func (b *bundle) countLookups(queue string) *atomic.Int64 {
 	var lookups atomic.Int64
 	proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(b.broker.ManagementURL()))(b.t))
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if path := "/api/queues/" + b.vhost; r.URL.Path == path || r.URL.Path == path+"/"+queue {
+		// A new queue has no statistics yet. The requests that count its messages instead are no further lookups.
+		isStatistics := r.URL.Query().Has("lengths_age")
+		if path := "/api/queues/" + b.vhost; isStatistics && (r.URL.Path == path || r.URL.Path == path+"/"+queue) {
 			lookups.Add(1)
 		}
 		proxy.ServeHTTP(w, r)
