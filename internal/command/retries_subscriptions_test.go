@@ -45,7 +45,7 @@ func TestManyRetriesOfOneInstanceNeedNoWait(t *testing.T) {
 	lookups := b.countLookups("orders")
 	in.retries("summary").exits(0).says("125 messages").lacks("note:")
 	perCount := lookups.Swap(0)
-	if perCount > 2 {
+	if perCount < 1 || perCount > 2 {
 		t.Errorf("the summary asked %d times for the statistics", perCount)
 	}
 

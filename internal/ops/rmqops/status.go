@@ -77,6 +77,7 @@ func readStatus(ctx context.Context, view *rmqadmin.View, client statsReader, m 
 	hazards := rmqverify.TransientExchanges(ctx, client, version, m)
 	queues := ops.QueuesOf(m)
 	histories := make([]rmqadmin.History, len(queues))
+	var uncounted []uncountedQueue
 	for i := range queues {
 		q := &queues[i]
 		q.DelaysRetries = q.Role == topology.RoleWork && m.Retry.Strategy == topology.BrokerDelayed
@@ -120,20 +121,17 @@ func readStatus(ctx context.Context, view *rmqadmin.View, client statsReader, m 
 			q.State = stats.State
 		}
 		if q.Messages == nil {
-			if err := fillCounts(ctx, client, m.VHost, q); err != nil {
-				return ops.Status{}, err
-			}
+			uncounted = append(uncounted, uncountedQueue{q, stats.IsClassic})
 		}
-		switch {
-		case q.Messages != nil:
-		case stats.IsClassic: // its node would have counted; the broker still reports the queue as running
-			q.State = "down"
-		default:
-			q.UncheckedReason = fmt.Sprintf("the message count of queue %q: the broker has no statistics yet, "+
-				"which is normal for a few seconds on a new queue", q.Name)
-		}
-		q.Due = countDue(m, *q)
 	}
+
+	if err := fillCounts(ctx, client, m.VHost, uncounted); err != nil {
+		return ops.Status{}, err
+	}
+	for i := range queues {
+		queues[i].Due = countDue(m, queues[i])
+	}
+
 	reportFlow(queues, histories)
 	reportUnroutable(ctx, view, m, &queues[0])
 	keptNotes, err := reportKeptQueues(ctx, client, m.VHost, queues)
@@ -168,12 +166,30 @@ func countDue(m topology.Manifest, q ops.Queue) *int64 {
 	return q.Ready
 }
 
-// fillCounts counts the messages of a queue that has no statistics yet.
-func fillCounts(ctx context.Context, client statsReader, vhost string, q *ops.Queue) error {
-	depths, err := client.Depths(ctx, vhost, []string{q.Name})
-	if err == nil && len(depths) == 1 && depths[0].Known {
-		d := depths[0]
-		q.Messages, q.Ready, q.Unacked = &d.Total, &d.Ready, &d.Unacknowledged
+// uncountedQueue is a queue that has no statistics yet.
+type uncountedQueue struct {
+	*ops.Queue
+	isClassic bool
+}
+
+// fillCounts counts the messages of all these queues at once, because each count lists the vhost.
+func fillCounts(ctx context.Context, client statsReader, vhost string, queues []uncountedQueue) error {
+	names := each.Map(queues, func(q uncountedQueue) string { return q.Name })
+	depths, err := client.Depths(ctx, vhost, names)
+	if err != nil {
+		return err
 	}
-	return err
+
+	for i, q := range queues {
+		switch d := depths[i]; {
+		case d.Known:
+			q.Messages, q.Ready, q.Unacked = &d.Total, &d.Ready, &d.Unacknowledged
+		case q.isClassic: // its node would have counted; the broker still reports the queue as running
+			q.State = "down"
+		default:
+			q.UncheckedReason = fmt.Sprintf("the message count of queue %q: the broker has no statistics yet, "+
+				"which is normal for a few seconds on a new queue", q.Name)
+		}
+	}
+	return nil
 }
