@@ -27,15 +27,28 @@ func (r *resource) mayKeepName(queue string) bool {
 // isSentByName reports whether a topic with another library's convention reaches a queue through the default exchange.
 func (r *resource) isSentByName(queue string) bool {
 	return slices.ContainsFunc(r.neighbours("topic"), func(topic *resource) bool {
-		m, _, _ := topic.manifests() // a new topic has no earlier manifest, and so no targets
-
-		targets := m.FailureTargets()
-		for _, q := range m.HoldQueues {
-			targets = append(targets, m.HoldTarget(q))
-		}
-		isByName := func(t *topology.ManifestTarget) bool { return t.Name == queue && t.Exchange == "" }
-		return m.Convention != topology.Redeliver && slices.ContainsFunc(targets, isByName)
+		return slices.Contains(topic.targetsByName(), queue)
 	})
+}
+
+// decodeTargetsByName returns the queues that this topic's convention reaches through the default exchange, if that is
+// another library's.
+func (r *resource) decodeTargetsByName() (queues []string) {
+	m, _, _ := r.manifests() // a new topic has no earlier manifest, and so no targets
+	if m.Convention == topology.Redeliver {
+		return nil
+	}
+
+	targets := m.FailureTargets()
+	for _, q := range m.HoldQueues {
+		targets = append(targets, m.HoldTarget(q))
+	}
+	for _, target := range targets {
+		if target.Exchange == "" {
+			queues = append(queues, target.Name)
+		}
+	}
+	return queues
 }
 
 func acknowledgedIn(v value) []string {

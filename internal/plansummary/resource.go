@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
 )
@@ -61,6 +62,8 @@ type resource struct {
 	sharedBy     []string
 	// estate has all resources of the plan.
 	estate estate
+	// targetsByName remembers [resource.decodeTargetsByName], because each renamed queue asks every topic.
+	targetsByName func() []string
 }
 
 // resourceSet has resources by their address and deposed key.
@@ -121,6 +124,7 @@ func (p planFile) resources() []*resource {
 	all := newEstate(resources)
 	for _, r := range resources {
 		r.estate = all
+		r.targetsByName = sync.OnceValue(r.decodeTargetsByName)
 	}
 	return resources
 }
