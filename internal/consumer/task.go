@@ -102,6 +102,14 @@ func (t *task) isLost() bool {
 	return t.session.leaser != nil && t.session.leaser.Lost(&t.Delivery)
 }
 
+// lossErr is [task.isLost] as the error of a handler.
+func (t *task) lossErr() error {
+	if t.isLost() {
+		return redeliver.ErrLeaseLost
+	}
+	return nil
+}
+
 func (t *task) retries() int     { return int(t.retryCount.Load()) }
 func (t *task) setRetries(n int) { t.retryCount.Store(int32(n)) } //nolint:gosec // bounded by max_retries
 func (t *task) context() context.Context {

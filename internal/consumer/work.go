@@ -171,6 +171,7 @@ func (c *Consumer) handle(parent context.Context, t *task) redeliver.Outcome {
 	if c.cfg.Batch.Size > 0 { // the timeout applies to the batch handler's call, not to the wait for a full batch
 		timeout = 0
 		ctx = batching.WithRetryCheck(ctx, func(err error) bool { return c.isRetriedAfter(t, err) })
+		ctx = batching.WithLossCheck(ctx, t.lossErr)
 		if confirmer, ok := t.session.Session.(OwnershipConfirmer); ok {
 			ctx = batching.WithGate(ctx, func() { confirmer.ConfirmOwnership(&t.Delivery) })
 		}

@@ -235,6 +235,22 @@ func TestNoSettingCapsABatchSilently(t *testing.T) {
 	}
 }
 
+// The broker delivers the messages again, so a call would repeat them, and a failure would cost them a retry.
+func TestLostConnectionEndsAnOpenBatch(t *testing.T) {
+	t.Parallel()
+	onEveryBroker(t, func(t *testing.T, topic redelivertest.Topic) {
+		for range 3 { // the handlers' contexts end one after the other
+			w := start(t, topic, sized(100), 10, ackAll)
+			w.Disconnect()
+			w.Wait()
+
+			if stats := w.Stats(); len(w.sizes) > 0 || stats.Retried > 0 {
+				t.Fatalf("calls %v, %d retries", w.sizes, stats.Retried)
+			}
+		}
+	})
+}
+
 // Messages that may have crashed a process run one at a time, so no other message could join their batches.
 func TestSuspectsDoNotWait(t *testing.T) {
 	t.Parallel()

@@ -117,6 +117,22 @@ func WithGate(ctx context.Context, await func()) context.Context {
 	return context.WithValue(ctx, gateKey{}, await)
 }
 
+type lossCheckKey struct{}
+
+// WithLossCheck returns a context whose member is passed to no sink once lossErr returns an error. The members of a lost
+// connection are cancelled one by one, and the first of them starts the batch.
+func WithLossCheck(ctx context.Context, lossErr func() error) context.Context {
+	return context.WithValue(ctx, lossCheckKey{}, lossErr)
+}
+
+// takenBackErr returns why a shutdown or the broker has taken a member back, or nil.
+func (m *Member) takenBackErr() error {
+	if lossErr, ok := m.ctx.Value(lossCheckKey{}).(func() error); ok && m.ctx.Err() == nil {
+		return lossErr()
+	}
+	return context.Cause(m.ctx)
+}
+
 // dropCancelled finishes the members that a shutdown or the broker has taken back, and returns the others.
 func (h *Host) dropCancelled(part []*Member) []*Member {
 	for _, m := range part {
@@ -125,11 +141,11 @@ func (h *Host) dropCancelled(part []*Member) []*Member {
 		}
 	}
 	return slices.DeleteFunc(part, func(m *Member) bool {
-		if m.ctx.Err() == nil {
-			return false
+		err := m.takenBackErr()
+		if err != nil {
+			h.finish(err, m)
 		}
-		h.finish(context.Cause(m.ctx), m)
-		return true
+		return err != nil
 	})
 }
 

@@ -51,7 +51,7 @@ type session struct {
 type leasingSession struct{ *session }
 
 // Lost implements consumer.Leaser. The model loses a delivery only with its session.
-func (leasingSession) Lost(*consumer.Delivery) bool { return false }
+func (s leasingSession) Lost(*consumer.Delivery) bool { return s.lifetime.Err() != nil }
 
 // Lease implements consumer.Leaser.
 func (s leasingSession) Lease(ctx context.Context, _ *consumer.Delivery) (context.Context, func()) {
