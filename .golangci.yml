@@ -118,13 +118,15 @@ linters:
 formatters:
   enable:
     - gofumpt
-    - goimports
+    - gci
   settings:
     gofumpt:
       module-path: github.com/redeliver/terraform-provider-redeliver
-    goimports:
-      local-prefixes:
-        - github.com/redeliver/terraform-provider-redeliver
+    gci:
+      sections:
+        - standard
+        - default
+        - prefix(github.com/redeliver/terraform-provider-redeliver)
   exclusions:
     generated: strict
 

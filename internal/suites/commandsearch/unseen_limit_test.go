@@ -7,12 +7,12 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/rabbitmq/amqp091-go"
+
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/rmqtest"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testproc"
 	"github.com/redeliver/terraform-provider-redeliver/redeliver"
-
-	"github.com/rabbitmq/amqp091-go"
 )
 
 // exhaust has an operator policy give every queue a delivery limit of 20, which five messages of a topic then reach.

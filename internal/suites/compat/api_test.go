@@ -10,7 +10,6 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
-
 	// go test repeats a cached result unless what the test links has changed: these are the packages that are compared.
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver"
 	_ "github.com/redeliver/terraform-provider-redeliver/redeliver/dedupe"
