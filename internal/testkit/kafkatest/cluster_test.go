@@ -10,6 +10,7 @@ import (
 
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/kafka/kafkaapi"
 	"github.com/redeliver/terraform-provider-redeliver/internal/testkit"
+	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/kafkatopology"
 )
@@ -50,6 +51,7 @@ func TestProvision(t *testing.T) {
 }
 
 func TestRecordsSurviveFaults(t *testing.T) {
+	testtier.Full(t)
 	t.Parallel()
 	c, ctx, topic := New(t, Options{Nodes: 3}), t.Context(), Name(t)
 	c.CreateTopic(t, topic, 1, nil)
