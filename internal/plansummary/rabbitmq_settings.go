@@ -8,6 +8,7 @@ import (
 	"github.com/redeliver/terraform-provider-redeliver/internal/broker/rabbitmq/rmqplan"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
+	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
 )
 
 // The functions of this file explain a queue's settings, which come from its arguments, its own policy, and the
@@ -23,8 +24,12 @@ func (r *resource) queueIn(v value, name string) rmqtopology.Queue {
 	return q
 }
 
-// policiesOf returns the policies that some resources have before and after the apply.
-func policiesOf(resources []*resource) (live, planned []rmqtopology.Policy) {
+func (r *resource) decodePlannedQueues() []rmqtopology.Queue {
+	names := sortedKeys(r.parts[0].objectsIn(r.planned))
+	return each.Map(names, func(name string) rmqtopology.Queue { return r.queueIn(r.planned, name) })
+}
+
+func (r *resource) decodePolicies() (live, planned []rmqtopology.Policy) {
 	parse := func(v value) (policies []rmqtopology.Policy) {
 		for _, s := range policyPart.objectsIn(v) {
 			if p, err := rmqtopology.ParsePolicy(s); err == nil {
@@ -34,9 +39,15 @@ func policiesOf(resources []*resource) (live, planned []rmqtopology.Policy) {
 		return policies
 	}
 
+	return parse(r.live), parse(r.planned)
+}
+
+// policiesOf returns the policies that some resources have before and after the apply.
+func policiesOf(resources []*resource) (live, planned []rmqtopology.Policy) {
 	for _, r := range resources {
-		live = append(live, parse(r.live)...)
-		planned = append(planned, parse(r.planned)...)
+		ownLive, ownPlanned := r.policies()
+		live = append(live, ownLive...)
+		planned = append(planned, ownPlanned...)
 	}
 	return live, planned
 }
@@ -196,15 +207,18 @@ func (r *resource) newPolicyLosses() []ObjectChange {
 func (r *resource) affectedQueues() (affected []ObjectChange, matchesAQueue bool) {
 	isThis := func(other *resource) bool { return other == r }
 	_, others := policiesOf(slices.DeleteFunc(r.neighbours("policy"), isThis))
-	live, planned := policiesOf([]*resource{r})
+	live, planned := r.policies()
+	versions := slices.Concat(live, planned)
 	before, after := slices.Concat(others, live), slices.Concat(others, planned)
 
 	for _, owner := range r.neighbours(sortedKeys(roles)...) {
-		for _, name := range sortedKeys(owner.parts[0].objectsIn(owner.planned)) {
-			q := owner.queueIn(owner.planned, name)
-			matchesAQueue = matchesAQueue || len(q.Policies(slices.Concat(live, planned), "")) > 0
+		for _, q := range owner.plannedQueues() {
+			if len(q.Policies(versions, "")) == 0 {
+				continue
+			}
+			matchesAQueue = true
 
-			change := ObjectChange{Object: Object{"queue", name}, Action: actionAffect}
+			change := ObjectChange{Object: Object{"queue", q.Name}, Action: actionAffect}
 			for _, d := range rmqtopology.Edit(versionOf(q, before), versionOf(q, after), "") {
 				setting := r.settingChange(d, d.Edit())
 				if owner.hasSensitiveSettings() {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/redeliver/terraform-provider-redeliver/internal/topology/rmqtopology"
 	"github.com/redeliver/terraform-provider-redeliver/internal/util/each"
 )
 
@@ -62,8 +63,10 @@ type resource struct {
 	sharedBy     []string
 	// estate has all resources of the plan.
 	estate estate
-	// targetsByName remembers [resource.decodeTargetsByName], because each renamed queue asks every topic.
+	// These functions remember their results, because every changed neighbour calls them.
 	targetsByName func() []string
+	policies      func() (live, planned []rmqtopology.Policy)
+	plannedQueues func() []rmqtopology.Queue
 }
 
 // resourceSet has resources by their address and deposed key.
@@ -125,6 +128,8 @@ func (p planFile) resources() []*resource {
 	for _, r := range resources {
 		r.estate = all
 		r.targetsByName = sync.OnceValue(r.decodeTargetsByName)
+		r.policies = sync.OnceValues(r.decodePolicies)
+		r.plannedQueues = sync.OnceValue(r.decodePlannedQueues)
 	}
 	return resources
 }
