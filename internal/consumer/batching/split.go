@@ -119,8 +119,8 @@ func WithGate(ctx context.Context, await func()) context.Context {
 
 type lossCheckKey struct{}
 
-// WithLossCheck returns a context whose member is passed to no sink once lossErr returns an error. The members of a lost
-// connection are cancelled one by one, and the first of them starts the batch.
+// WithLossCheck returns a context whose member is passed to no sink once lossErr returns an error. The members of a
+// lost connection are cancelled one by one, and the first of them starts the batch.
 func WithLossCheck(ctx context.Context, lossErr func() error) context.Context {
 	return context.WithValue(ctx, lossCheckKey{}, lossErr)
 }
