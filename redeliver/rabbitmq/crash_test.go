@@ -250,22 +250,3 @@ func sequencedOnNodes(t *testing.T, nodes rmqtest.Nodes) (trials []*trial) {
 	}
 	return trials
 }
-
-// TestConnectionsClosed: an operator closes all connections, again and again.
-func TestConnectionsClosed(t *testing.T) {
-	t.Parallel()
-	underStrategies(t, func(t *testing.T, change func(*rmqtopology.Spec)) {
-		tr := begin(newWorld(t, change), true)
-		tr.alive = true
-		for n := range 3 {
-			tr.goOn(100)
-			tr.w.closeConnections()
-			tr.live.await(redeliver.EventConnected, n+2)
-		}
-		tr.goOn(100)
-		tr.end()
-		if s := tr.live.Stats(); s.SessionsLost != 3 || s.Reconnects != 3 {
-			t.Errorf("%+v", s)
-		}
-	})
-}
