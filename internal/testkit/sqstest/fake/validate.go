@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"regexp"
 	"strconv"
+	"strings"
 )
 
 // maxBytes bounds a message, and a batch of messages.
@@ -16,8 +17,15 @@ var (
 	validName      = regexp.MustCompile(`^[\w-]+(\.[\w-]+)*$`)
 	reservedName   = regexp.MustCompile(`(?i)^(aws|amazon)\.`)
 	validType      = regexp.MustCompile(`^(String|Number|Binary)(\..+)?$`)
-	illegalText    = regexp.MustCompile(`[\x00-\x08\x0B\x0C\x0E-\x1F\x{FFFE}\x{FFFF}]`)
 )
+
+// hasIllegalText uses no regular expression, which would hold the service's lock for a long time on a large body.
+func hasIllegalText(text string) bool {
+	return strings.ContainsFunc(text, func(r rune) bool {
+		isControl := r < ' ' && r != '\t' && r != '\n' && r != '\r'
+		return isControl || r == 0xFFFE || r == 0xFFFF
+	})
+}
 
 type attribute struct {
 	DataType, StringValue string
@@ -62,7 +70,7 @@ func (q *queue) checkMessage(in sendRequest) *Error {
 			"One or more parameters cannot be validated. Reason: Message must be shorter than %d bytes.", maxSize)
 	case in.size() > maxSize:
 		return invalidParameter("One or more parameters are invalid. Reason: Message must be shorter than %d bytes.", maxSize)
-	case illegalText.MatchString(in.MessageBody):
+	case hasIllegalText(in.MessageBody):
 		return errorWithCode("InvalidMessageContents", "Invalid characters found.")
 	case len(in.MessageAttributes) > 10:
 		return invalidParameter("Number of message attributes [%d] exceeds the allowed maximum [10].",
@@ -77,7 +85,7 @@ func (q *queue) checkMessage(in sendRequest) *Error {
 	for name, raw := range in.MessageAttributes {
 		switch a := attributeOf(raw); {
 		case len(name) > 256, !validName.MatchString(name), reservedName.MatchString(name),
-			!validType.MatchString(a.DataType), illegalText.MatchString(a.StringValue):
+			!validType.MatchString(a.DataType), hasIllegalText(a.StringValue):
 			return invalidParameter("Message (user) attribute '%s' has an invalid name, type or value.", name)
 		case a.StringValue == "" && len(a.BinaryValue) == 0:
 			return invalidParameter("Message (user) attribute '%s' must contain a non-empty value of type '%s'.",
