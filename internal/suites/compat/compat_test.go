@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/redeliver/terraform-provider-redeliver/internal/testkit/testtier"
 )
 
 // release is a commit whose stored data must keep opening, and the directory of its files in testdata.
@@ -38,23 +36,16 @@ var releases = []release{
 
 var update = flag.Bool("update", false, "rewrite the files of the latest release with this code")
 
+// eachRelease runs a parallel subtest for every release.
+func eachRelease(t *testing.T, test func(*testing.T, release)) {
+	t.Helper()
+	eachSince(t, ca66f50, test)
+}
+
 // eachSince runs a parallel subtest for a release and every later one.
 func eachSince(t *testing.T, first release, test func(*testing.T, release)) {
 	t.Helper()
-	eachOf(t, releases[slices.Index(releases, first):], test)
-}
-
-// sampleSince is [eachSince] for a test that applies a whole configuration. It takes the first release, the latest one
-// and a sample of those between.
-func sampleSince(t *testing.T, first release, test func(*testing.T, release)) {
-	t.Helper()
-	between := releases[slices.Index(releases, first)+1 : slices.Index(releases, latest)]
-	eachOf(t, append([]release{first, latest}, testtier.Sample(t, 1, between)...), test)
-}
-
-func eachOf(t *testing.T, selected []release, test func(*testing.T, release)) {
-	t.Helper()
-	for _, r := range selected {
+	for _, r := range releases[slices.Index(releases, first):] {
 		t.Run(string(r), func(t *testing.T) {
 			t.Parallel()
 			test(t, r)

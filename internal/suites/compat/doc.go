@@ -16,8 +16,7 @@
 // # Stored data
 //
 // Each directory in testdata has the data that one commit stored, if it differs from the previous commit's. No break
-// is allowed here. The tests that apply a whole configuration take its first release, the latest one and a sample of
-// the others. make test-full takes all of them.
+// is allowed here.
 //
 //	state_test.go      Terraform states and manifests: the same configuration plans nothing
 //	upgrade_test.go    the exceptions: today's defaults update an older state once, in place

@@ -42,7 +42,7 @@ func TestKafkaCommitMetadata(t *testing.T) {
 
 func TestStateOnKafka(t *testing.T) {
 	t.Parallel()
-	sampleSince(t, r0bee47da, func(t *testing.T, r release) {
+	eachSince(t, r0bee47da, func(t *testing.T, r release) {
 		cluster := kafkatest.New(t, kafkatest.Options{}) // the state has fixed names, and audit reads every topic
 		cluster.CreateTopic(t, "events", 1, nil)
 		cluster.CreateTopic(t, "dlq.legacy", 1, map[string]string{"retention.ms": "-1"}) // import-config skips it

@@ -15,7 +15,7 @@ import (
 // TestManifests has the library load every manifest that a release's provider wrote.
 func TestManifests(t *testing.T) {
 	t.Parallel()
-	eachSince(t, ca66f50, func(t *testing.T, r release) {
+	eachRelease(t, func(t *testing.T, r release) {
 		files, err := filepath.Glob(r.ownPath("*", "manifests", "*.json"))
 		if err != nil || len(files) == 0 {
 			t.Fatalf("no manifests: %v", err)

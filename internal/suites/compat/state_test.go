@@ -36,7 +36,7 @@ func TestStateOnRabbitMQ(t *testing.T) {
 
 func TestStateOfAccessAndCustomTopology(t *testing.T) {
 	t.Parallel()
-	sampleSince(t, b90bff2, checkRabbitMQ)
+	eachSince(t, b90bff2, checkRabbitMQ)
 }
 
 func checkRabbitMQ(t *testing.T, r release) {
@@ -61,7 +61,7 @@ func checkRabbitMQ(t *testing.T, r release) {
 
 func TestStateOnNATS(t *testing.T) {
 	t.Parallel()
-	sampleSince(t, b90bff2, checkNATS)
+	eachSince(t, b90bff2, checkNATS)
 }
 
 func checkNATS(t *testing.T, r release) {
@@ -81,7 +81,7 @@ func checkNATS(t *testing.T, r release) {
 
 func TestStateOnRedis(t *testing.T) {
 	t.Parallel()
-	sampleSince(t, b90bff2, checkRedis)
+	eachSince(t, b90bff2, checkRedis)
 }
 
 func checkRedis(t *testing.T, r release) {
@@ -117,7 +117,7 @@ func TestStateOnSQS(t *testing.T) {
 		"AWS_ACCESS_KEY_ID=test", "AWS_SECRET_ACCESS_KEY=test", "AWS_REGION=us-east-1",
 		"AWS_ENDPOINT_URL=http://" + sqsAddress, "AWS_EC2_METADATA_DISABLED=true",
 	}
-	sampleSince(t, ca66f50, func(t *testing.T, r release) {
+	eachRelease(t, func(t *testing.T, r release) {
 		r.checkState(t, "sqs", env)
 		if r.since(b90bff2) {
 			prefix := load(t, r.manifest("sqs", "payments")).Topic()
